@@ -84,9 +84,9 @@ func (a *assembly) addEvent(e *Event) {
 
 func (j *Job) addAttempt(e *Event) {
 	// An SQS client can delete a message after its lease has ended, which ends that attempt again.
-	j.Attempts = slices.DeleteFunc(j.Attempts, func(a Attempt) bool { return a.delivery == e.Attempt })
+	j.Attempts = slices.DeleteFunc(j.Attempts, func(a Attempt) bool { return a.Delivery == e.Attempt })
 	j.Attempts = append(j.Attempts, Attempt{
-		delivery: e.Attempt, StartedMillis: e.AtMillis - e.RunMillis, EndedMillis: e.AtMillis, Outcome: e.Outcome,
+		Delivery: e.Attempt, StartedMillis: e.AtMillis - e.RunMillis, EndedMillis: e.AtMillis, Outcome: e.Outcome,
 		Failed: e.Flags.Has(job.Failed), endedAsFailure: e.Flags.Has(job.Failed), User: e.User, Worker: e.Worker, Text: e.Text,
 	})
 }
@@ -133,7 +133,7 @@ func (a *assembly) addLive(live *Job) {
 	}
 	attempts := recorded.Attempts
 	for i := range attempts {
-		isKnownToReplica := attempts[i].delivery <= live.Deliveries-len(live.Attempts)
+		isKnownToReplica := attempts[i].Delivery <= live.Deliveries-len(live.Attempts)
 		if !attempts[i].counts() && !isKnownToReplica {
 			live.uncounted++
 		}
@@ -151,8 +151,8 @@ func (a *assembly) addLive(live *Job) {
 // isBefore reports whether all recorded deliveries came before the given one. A queue stops
 // counting snoozes at 255, after which deliveries can have the same number.
 func (j *Job) isBefore(next *Attempt) bool {
-	if next.delivery != j.Deliveries || len(j.Attempts) == 0 {
-		return next.delivery > j.Deliveries
+	if next.Delivery != j.Deliveries || len(j.Attempts) == 0 {
+		return next.Delivery > j.Deliveries
 	}
 	return next.StartedMillis > j.Attempts[len(j.Attempts)-1].StartedMillis
 }
@@ -243,11 +243,11 @@ func (j *Job) numberAttempts() {
 	uncounted := max(j.uncounted-recorded, 0)
 	for i := range j.Attempts {
 		a := &j.Attempts[i]
-		if i > 0 && a.delivery == j.Attempts[i-1].delivery { // See isBefore.
-			a.delivery++
+		if i > 0 && a.Delivery == j.Attempts[i-1].Delivery { // See isBefore.
+			a.Delivery++
 			j.Deliveries++
 		}
-		a.Number = max(a.delivery-uncounted, 1)
+		a.Number = max(a.Delivery-uncounted, 1)
 		if !a.counts() {
 			uncounted++
 		}

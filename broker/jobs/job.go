@@ -87,7 +87,7 @@ type Attempt struct {
 	// Number is the delivery's x-job-attempt. A delivery that does not count as an attempt, such as
 	// a snooze, has the same number as the next one.
 	Number                     int
-	delivery                   int // counts every delivery in its queue, as the events do
+	Delivery                   int // counts every delivery in its queue, as the events do
 	StartedMillis, EndedMillis int64
 	Running                    bool
 	Outcome                    job.Outcome // 0 if it is running or not known

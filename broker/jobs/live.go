@@ -107,7 +107,7 @@ func liveJob(m *fsm.MessageView, id *job.Identity) *Job {
 	j.remembered = rememberedFailures(m)
 	if m.Held {
 		j.Deliveries++
-		current := Attempt{delivery: j.Deliveries, StartedMillis: m.Hold.SinceMillis, Running: true}
+		current := Attempt{Delivery: j.Deliveries, StartedMillis: m.Hold.SinceMillis, Running: true}
 		current.User, current.Worker = m.Worker()
 		current.Text, current.Failed = m.PendingReport()
 		running := m.Running()
@@ -130,7 +130,7 @@ func rememberedFailures(m *fsm.MessageView) (attempts []Attempt) {
 		case history.Complete:
 			number = min(number, i+1)
 		}
-		attempts = append(attempts, Attempt{Number: number, EndedMillis: f.AtMillis, Failed: true, Text: f.Reason})
+		attempts = append(attempts, Attempt{Number: number, Delivery: f.Attempt, EndedMillis: f.AtMillis, Failed: true, Text: f.Reason})
 	}
 	return attempts
 }

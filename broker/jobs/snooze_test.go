@@ -47,8 +47,8 @@ func TestSnoozesAreNotAttempts(t *testing.T) {
 	r.apply(ack)
 	j := r.find("a").Jobs[0]
 	wantAttempts(t, j, 2, 1, 1, 2, 2)
-	if j.Deliveries != 4 {
-		t.Errorf("the job has %d deliveries, want 4", j.Deliveries)
+	if last := j.Attempts[3].Delivery; j.Deliveries != 4 || last != 4 {
+		t.Errorf("the job has %d deliveries, and the last has the number %d; want 4 for both", j.Deliveries, last)
 	}
 	if text := j.Timeline()[2].Text; !strings.HasPrefix(text, "The job was snoozed") {
 		t.Errorf("the end of the first delivery reads %q, want a snooze", text)
@@ -78,4 +78,19 @@ func TestMoreSnoozesThanAQueueCounts(t *testing.T) {
 	wantAttempts(t, r.find("a").Jobs[0], 0, 1)
 	r.apply(get)
 	wantAttempts(t, r.find("a").Jobs[0], 1, 1, 1)
+}
+
+func TestWhetherARunningDeliveryIsNew(t *testing.T) {
+	recorded := Job{Deliveries: 2, Attempts: []Attempt{{Delivery: 2, StartedMillis: 100}}}
+	for running, want := range map[Attempt]bool{
+		{Delivery: 1, StartedMillis: 101}: false, {Delivery: 3, StartedMillis: 100}: true,
+		{Delivery: 2, StartedMillis: 100}: false, {Delivery: 2, StartedMillis: 101}: true,
+	} {
+		if got := recorded.isBefore(&running); got != want {
+			t.Errorf("delivery %d at %d ms is new = %v, want %v", running.Delivery, running.StartedMillis, got, want)
+		}
+	}
+	if onlyReported := (Job{Deliveries: 2}); onlyReported.isBefore(&Attempt{Delivery: 2}) {
+		t.Error("a delivery that an event has already counted is new")
+	}
 }

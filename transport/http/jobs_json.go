@@ -100,7 +100,7 @@ func payloadState(j *jobs.Job) string {
 
 func attemptJSON(a *jobs.Attempt) schema.JobAttempt {
 	out := schema.JobAttempt{
-		Number: a.Number, StartedAt: timeOrZero(a.StartedMillis), EndedAt: timeOrZero(a.EndedMillis),
+		Number: a.Number, Delivery: a.Delivery, StartedAt: timeOrZero(a.StartedMillis), EndedAt: timeOrZero(a.EndedMillis),
 		Outcome: a.Outcome.String(), Failed: a.Failed, User: a.User, Worker: a.Worker,
 	}
 	if a.Failed {

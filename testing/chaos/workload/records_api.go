@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -53,7 +54,7 @@ type searchedJob struct {
 	Queue, State, Result, Error string
 	Record                      recordID // of its end
 	Attempts                    []struct {
-		Number                 int64
+		Number, Delivery       int64
 		Outcome, Result, Error string
 		Failed                 bool
 	}
@@ -62,7 +63,8 @@ type searchedJob struct {
 func (j *searchedJob) found() history.FoundJob {
 	found := history.FoundJob{State: j.State, Result: j.Result, Error: j.Error}
 	for _, a := range j.Attempts {
-		attempt := history.JobEvent{Outcome: a.Outcome, Attempt: a.Number, Failed: a.Failed, Text: a.Error + a.Result}
+		delivery := cmp.Or(a.Delivery, a.Number) // An older node numbers attempts by delivery.
+		attempt := history.JobEvent{Outcome: a.Outcome, Attempt: delivery, Failed: a.Failed, Text: a.Error + a.Result}
 		found.Attempts = append(found.Attempts, attempt)
 	}
 	return found

@@ -85,6 +85,7 @@ type Job struct {
 // JobAttempt is one delivery of a job.
 type JobAttempt struct {
 	Number    int       `json:"number"`
+	Delivery  int       `json:"delivery"`
 	StartedAt time.Time `json:"started_at,omitempty" api:"millis"`
 	EndedAt   time.Time `json:"ended_at,omitempty" api:"millis"`
 	Outcome   string    `json:"outcome,omitempty"`

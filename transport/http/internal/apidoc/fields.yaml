@@ -83,6 +83,7 @@ fields:
     number: >-
       The number of the attempt, as in `x-job-attempt`. The delivery after a snooze has the same
       number.
+    delivery: The number of the delivery, which also counts snoozes. Events use this number.
     started_at: When it started.
     ended_at: When it ended.
     outcome: How it ended.

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 )
@@ -20,6 +22,37 @@ const (
 // reason at 255 bytes.
 const JobHeadersAdvice = " (the virtual host's setting job-headers=false turns such headers off)"
 
+// JobHeadersOffEarly returns the reason why the job headers cannot be turned off at a feature
+// level, or "" if they can.
+func JobHeadersOffEarly(level uint32) string {
+	if allowsPlainHeaders(level) {
+		return ""
+	}
+	return feature.NotYet("the setting job-headers=false", feature.PlainHeaders, level)
+}
+
+// allowsPlainHeaders is false at level 6, whose nodes may not know the setting. Earlier levels act
+// on no job header, so there the setting only keeps the front ends from refusing them.
+func allowsPlainHeaders(level uint32) bool {
+	return level >= feature.PlainHeaders || level < feature.Level6
+}
+
+// FilterHeaders is like content.Path.Filter, but keeps the job headers if they are plain.
+func FilterHeaders(path content.Path, headers content.Table, arePlain bool) content.Table {
+	if !arePlain {
+		return path.Filter(headers)
+	}
+	return slices.DeleteFunc(headers, func(f content.Field) bool {
+		return path.Excludes(f.Name) && !isJobHeader(f.Name)
+	})
+}
+
+func isJobHeader(name string) bool {
+	const classes = content.ClassDueTime | content.ClassBatch | content.ClassOutcome |
+		content.ClassDebounce | content.ClassAttempt
+	return classes.Has(name) || name == content.HeaderRetriesLeft
+}
+
 // updateJobHeaders recomputes vhost.jobHeadersOff.
 func (s *State) updateJobHeaders(vhost string) {
 	if v := s.vhosts[vhost]; v != nil {
@@ -28,16 +61,21 @@ func (s *State) updateJobHeaders(vhost string) {
 	}
 }
 
+// JobHeadersOff reports whether a virtual host has turned off the job headers. Unlike
+// HasPlainHeaders, it does not depend on the feature level.
+func (s *State) JobHeadersOff(vhost string) bool {
+	v := s.vhosts[vhost]
+	return v != nil && v.jobHeadersOff
+}
+
 // HasPlainHeaders reports whether a virtual host treats the job headers as ordinary headers now.
 func (s *State) HasPlainHeaders(vhost string) bool {
 	v := s.vhosts[vhost]
 	return v != nil && v.hasPlainHeaders(s.env.Level)
 }
 
-// hasPlainHeaders is false at level 6, whose nodes may not know the setting. Earlier levels act on
-// no job header, so there the setting only keeps the front ends from refusing them.
 func (v *vhost) hasPlainHeaders(level uint32) bool {
-	return v.jobHeadersOff && (level >= feature.PlainHeaders || level < feature.Level6)
+	return v.jobHeadersOff && allowsPlainHeaders(level)
 }
 
 // maskJobHeaders hides the job headers of a message from apply, if they are turned off.

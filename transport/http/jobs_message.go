@@ -102,7 +102,7 @@ func (r *request) publishAgain(end *jobs.Event, c *store.Content) (*command.Publ
 	if err != nil {
 		return nil, badRequest("the job cannot be run again, because its message has too many headers")
 	}
-	p.Headers = content.PathRunAgain.Filter(p.Headers)
+	p.Headers = fsm.FilterHeaders(content.PathRunAgain, p.Headers, r.hasPlainHeaders(r.vhost()))
 	if r.isForeignUserID(&p) {
 		p.Has &^= content.HasUserID
 	}

@@ -143,15 +143,16 @@ func (r *request) checkBatchUnchanged(original, edited content.Table) error {
 		after, _ := edited.Get(name)
 		if !content.Equal(before, after) {
 			return badRequest("an edit cannot add, change or remove the header '" + name +
-				"', because the broker acts on it only when a job is published")
+				"', because the broker acts on it only when a job is published" + fsm.JobHeadersAdvice)
 		}
 	}
 	return nil
 }
 
-// batchHeaders returns the headers of batches. Below feature level 6, they are ordinary headers.
+// batchHeaders returns the headers of batches, unless they are ordinary headers because of the
+// feature level or the virtual host's setting.
 func (r *request) batchHeaders() []string {
-	if r.levelNow() < feature.Level6 {
+	if r.levelNow() < feature.Level6 || r.hasPlainHeaders(r.vhost()) {
 		return nil
 	}
 	return content.BatchHeaders()

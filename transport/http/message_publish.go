@@ -121,7 +121,7 @@ func (r *request) parsePublish(exchange string, body fields) (*command.Publish, 
 	if err != nil {
 		return nil, err
 	}
-	if err := r.checkDueTime(properties); err != nil {
+	if err := r.checkDueTime(r.vhost(), properties); err != nil {
 		return nil, err
 	}
 	if err := r.checkBatchHeaders(properties); err != nil {
@@ -133,29 +133,27 @@ func (r *request) parsePublish(exchange string, body fields) (*command.Publish, 
 }
 
 // checkDueTime refuses a message whose x-run-in or x-run-at is invalid, or would be ignored.
-func (r *request) checkDueTime(properties []byte) error {
+func (r *request) checkDueTime(vhost string, properties []byte) error {
 	found, _ := content.Scan(properties) // They were validated.
-	if !found.Due {
+	if !found.Due || r.hasPlainHeaders(vhost) {
 		return nil
 	}
-	var level uint32
-	r.view(func(s *fsm.State) { level = s.FeatureLevel() })
-	if fault := fsm.DueTimeFault(found.Headers, time.Now().UnixMilli(), level); fault != "" {
-		return badRequest(fault)
+	if fault := fsm.DueTimeFault(found.Headers, time.Now().UnixMilli(), r.levelNow()); fault != "" {
+		return badRequest(fault + fsm.JobHeadersAdvice)
 	}
-	return r.refuseEarly(func(s *fsm.State) string { return fsm.DueTimeEarly(s.FeatureLevel()) })
+	return r.refuseEarlyJobHeader(fsm.DueTimeEarly)
 }
 
 // checkBatchHeaders refuses a message whose batch headers are invalid, or would be ignored.
 func (r *request) checkBatchHeaders(properties []byte) error {
 	found, _ := content.Scan(properties) // They were validated.
-	if !found.Batch {
+	if !found.Batch || r.hasPlainHeaders(r.vhost()) {
 		return nil
 	}
 	if fault := fsm.BatchFault(found.Headers); fault != "" {
-		return badRequest(fault)
+		return badRequest(fault + fsm.JobHeadersAdvice)
 	}
-	return r.refuseEarly(func(s *fsm.State) string { return fsm.BatchEarly(s.FeatureLevel()) })
+	return r.refuseEarlyJobHeader(fsm.BatchEarly)
 }
 
 // takePayload decodes the payload, and removes it from body so that its text can be freed.

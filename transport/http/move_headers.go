@@ -124,7 +124,8 @@ func (r *request) checkBatchHeadersKept(encoded []byte) error {
 	changes, _, _ := content.DecodeTable(encoded)
 	for _, name := range r.batchHeaders() {
 		if _, isChanged := changes.Get(name); isChanged {
-			return badRequest("a move cannot change the header '" + name + "', because the broker has already acted on it")
+			return badRequest("a move cannot change the header '" + name +
+				"', because the broker has already acted on it" + fsm.JobHeadersAdvice)
 		}
 	}
 	return nil

@@ -43,8 +43,11 @@ func parameterObject(p *fsm.ParameterView) object {
 // parameters.
 func (h *parameterHandlers) parameterList(vhost, component string) []object {
 	items := []object{}
-	for _, p := range withoutTracing(h.broker.Parameters(vhost, component)) {
-		items = append(items, parameterObject(&p))
+	for _, p := range h.broker.Parameters(vhost, component) {
+		isVHostField := p.Component == fsm.TraceComponent || p.Component == fsm.JobHeadersComponent
+		if !isVHostField {
+			items = append(items, parameterObject(&p))
+		}
 	}
 	if component != "" && component != componentVHostLimits {
 		return items

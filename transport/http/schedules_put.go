@@ -140,7 +140,10 @@ func (r *request) parseSchedule(c *command.PutSchedule, body fields) (plan *cron
 	if c.LateLimitMillis, err = parseLateLimit(body["late_limit"]); err != nil {
 		return nil, err
 	}
-	return plan, r.parseScheduleMessage(&c.ScheduleDefinition, body)
+	if err := r.parseScheduleMessage(&c.ScheduleDefinition, body); err != nil {
+		return nil, err
+	}
+	return plan, r.checkDueTime(c.VHost, c.Properties)
 }
 
 // checkKeys rejects an object that has other keys than the known ones.
@@ -209,8 +212,5 @@ func (r *request) parseScheduleMessage(d *command.ScheduleDefinition, body field
 	}
 	// The state machine checks user_id against the owner, who need not be this user.
 	d.Properties, err = encodePropertiesOfAnyUser(&p, len(d.Body))
-	if err != nil {
-		return err
-	}
-	return r.checkDueTime(d.Properties)
+	return err
 }

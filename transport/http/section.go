@@ -75,7 +75,7 @@ var definitionSections = []section{
 		key: "vhosts", scope: clusterScope, order: sectionOrder{export: 2, report: 2},
 		export: exportVHosts, name: globalNamer("vhost"),
 		save: (*importer).importVHost, stored: storedVHost, needs: vhostNeeds, after: (*importer).deferMetadataQuotas,
-		keys: []string{"name", "description", "tags", "default_queue_type", "tracing", "metadata", "limits"},
+		keys: []string{"name", "description", "tags", "default_queue_type", "tracing", "job_headers", "metadata", "limits"},
 	},
 	{
 		key: "permissions", scope: clusterScope, order: sectionOrder{export: 3, report: 3},

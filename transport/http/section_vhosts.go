@@ -11,8 +11,9 @@ func exportVHosts(e *exporter) (items []object) {
 		metadata := object{
 			{"description", v.Description}, {"tags", orEmpty(v.Tags)}, {"default_queue_type", defaultQueueType(&v)},
 		}
+		switches := object{{"tracing", e.tracingEnabled(v.Name)}, {"job_headers", e.jobHeadersEnabled(v.Name)}}
 		items = append(items, slices.Concat(
-			object{{"name", v.Name}}, metadata, object{{"tracing", e.tracingEnabled(v.Name)}, {"metadata", metadata}},
+			object{{"name", v.Name}}, metadata, switches, object{{"metadata", metadata}},
 		))
 	}
 	return items
@@ -38,6 +39,7 @@ func storedVHost(s *fsm.State, _ string, item fields) object {
 	return object{
 		{"description", v.Description}, {"tags", orEmpty(v.Tags)},
 		{"default_queue_type", defaultQueueType(&v)}, {"tracing", s.Tracing(name)},
+		{"job_headers", !s.JobHeadersOff(name)},
 	}
 }
 

@@ -51,6 +51,8 @@ type streamCopy struct {
 	limit    int
 	// resumeAt is the offset after the last message that earlier requests have copied.
 	resumeAt uint64
+	// plainHeaders is set if the copies keep the job headers, as ordinary headers.
+	plainHeaders bool
 
 	copyProgress
 }
@@ -70,6 +72,7 @@ func (h *streamHandlers) copyMessages(r *request) (response, error) {
 		return response{}, err
 	}
 	c := &streamCopy{request: r, admitter: h.broker, limit: moveLimitParam.get(r)}
+	c.plainHeaders = r.hasPlainHeaders(r.vhost())
 	if c.to, err = r.copyDestination(); err != nil {
 		return response{}, err
 	}

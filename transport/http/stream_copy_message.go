@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -37,7 +38,8 @@ func (c *streamCopy) copyOf(record *stream.Record) (store.Content, error) {
 		{Name: content.HeaderProducerID, Value: c.producer},
 		{Name: content.HeaderProducerSeq, Value: int64(record.Offset + 1)},
 	}
-	p.Headers = append(slices.DeleteFunc(content.PathStreamCopy.Filter(p.Headers), func(f content.Field) bool {
+	p.Headers = fsm.FilterHeaders(content.PathStreamCopy, p.Headers, c.plainHeaders)
+	p.Headers = append(slices.DeleteFunc(p.Headers, func(f content.Field) bool {
 		_, replaced := added.Get(f.Name)
 		return replaced
 	}), added...)

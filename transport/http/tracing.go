@@ -36,14 +36,3 @@ func (r *request) saveTracing(vhost string, on bool) error {
 	}
 	return r.saveParameter(vhost, fsm.TraceComponent, fsm.TraceParameter, fields{"value": on})
 }
-
-// withoutTracing removes the tracing setting from a list of parameters.
-func withoutTracing(parameters []fsm.ParameterView) []fsm.ParameterView {
-	var others []fsm.ParameterView
-	for _, p := range parameters {
-		if p.Component != fsm.TraceComponent {
-			others = append(others, p)
-		}
-	}
-	return others
-}

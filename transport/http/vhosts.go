@@ -42,8 +42,8 @@ func (h *vhostHandlers) vhostObject(r *request, v *fsm.VHostView, nodes *memberL
 	metadata := schema.VHostMetadata{Description: v.Description, Tags: orEmpty(v.Tags), DefaultQueueType: defaultQueueType(v)}
 	out := schema.VHost{
 		Name: v.Name, VHostMetadata: metadata, Metadata: metadata, Tracing: r.tracingEnabled(v.Name), ClusterState: state,
-		LockState: lockStateOf(v),
-		RecvOct:   tally.ReceivedBytes.Total, RecvOctDetails: schema.Rate{Rate: tally.ReceivedBytes.PerSecond},
+		JobHeaders: r.jobHeadersEnabled(v.Name), LockState: lockStateOf(v),
+		RecvOct: tally.ReceivedBytes.Total, RecvOctDetails: schema.Rate{Rate: tally.ReceivedBytes.PerSecond},
 		SendOct: tally.SentBytes.Total, SendOctDetails: schema.Rate{Rate: tally.SentBytes.PerSecond},
 		MessageCounts: messageCountsOf(counts.Ready, counts.Held, &rates),
 		MessageStats:  talliedStats(vhostCounters, counts.Meter.Counts, rates, tally),
@@ -132,16 +132,28 @@ func (h *vhostHandlers) saveVHost(r *request, name string, body fields) error {
 			return err
 		}
 	}
-	tracing, given, err := r.parseTracing(body)
+	tracing, hasTracing, err := r.parseTracing(body)
+	if err != nil {
+		return err
+	}
+	jobHeaders, hasJobHeaders, err := r.parseJobHeaders(name, body)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := r.changeContext()
 	defer cancel()
-	if err := h.broker.PutVHost(ctx, v); err != nil || !given {
+	if err := h.broker.PutVHost(ctx, v); err != nil {
 		return err
 	}
-	return r.saveTracing(name, tracing)
+	if hasJobHeaders {
+		if err := r.saveJobHeaders(name, jobHeaders); err != nil {
+			return err
+		}
+	}
+	if hasTracing {
+		return r.saveTracing(name, tracing)
+	}
+	return nil
 }
 
 func (h *vhostHandlers) deleteVHost(r *request) (response, error) {

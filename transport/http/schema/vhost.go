@@ -17,6 +17,8 @@ type VHost struct {
 	ProtectedFromDeletion bool          `json:"protected_from_deletion"`                // always false
 	ClusterState          any           `json:"cluster_state" type:"map[string]string"` // `running` or `stopped` for each node
 	Usage                 any           `json:"usage,omitempty" type:"VHostUsage"`      // how much of its quotas it uses
+	// Whether the broker reads and writes the job headers, such as `x-run-in` and `x-batch`.
+	JobHeaders bool `json:"job_headers"`
 	LockState
 	// The bytes received from its clients. It is a sum over the running nodes.
 	RecvOct        int64 `json:"recv_oct"`
@@ -54,6 +56,9 @@ type VHostUpdate struct {
 	DefaultQueueType string `json:"default_queue_type,omitempty"`          // `classic`, `quorum` or `stream`
 	// Whether its messages are traced. If you omit it, the setting stays as it is.
 	Tracing *bool `json:"tracing,omitempty"`
+	// Whether the broker reads and writes the job headers, such as `x-run-in` and `x-batch`. It is
+	// true in a new virtual host. If you omit it, the setting stays as it is.
+	JobHeaders *bool `json:"job_headers,omitempty"`
 	// Used for those of its fields that are missing above.
 	Metadata *VHostMetadata `json:"metadata,omitempty"`
 }

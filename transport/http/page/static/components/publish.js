@@ -10,11 +10,21 @@ import {FieldEditor} from './field_editor.js';
 export const openPublishDialog = (vhost, exchange, key) =>
   openDialog(PublishDialog, {vhost, exchange, routingKey: key});
 
+// A virtual host without job headers would deliver a scheduled message at once.
+async function requireJobHeaders(vhost) {
+  const settings = await request('GET', path`vhosts/${vhost}`);
+  if (settings.job_headers === false)
+    throw new Error(
+      'The message cannot run later, because the virtual host has the setting job-headers=false.',
+    );
+}
+
 function PublishDialog({vhost, exchange, routingKey, close}) {
   const [headers, setHeaders] = useState([]);
   const run = async form => {
     const priority = form.get('priority');
     const runAt = form.get('run-at');
+    if (runAt) await requireJobHeaders(vhost);
     const response = await request(
       'POST',
       path`exchanges/${vhost}/${exchangeSegment(exchange)}/publish`,

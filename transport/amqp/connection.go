@@ -56,6 +56,7 @@ type connection struct {
 	identity    broker.Identity // used only by the reader, which replaces it when a token is renewed
 	mechanism   string          // SASL mechanism of the login
 	vhost       string
+	jobHeaders  jobHeadersPromise
 	connectedAt time.Time
 	tuned       wire.ConnectionTune // negotiated limits
 
@@ -121,6 +122,7 @@ type clientInfo struct {
 	authFailureClose bool
 	nackReason       bool
 	knownHosts       bool
+	jobHeaders       bool
 	commitRefused    bool
 	hasExtensions    bool // the client announces at least one "triagemq." capability
 }

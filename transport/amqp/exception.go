@@ -3,6 +3,7 @@ package amqp
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
@@ -111,7 +112,17 @@ type exception struct {
 func (e *exception) Error() string { return e.replyText() }
 
 // replyText returns the text in RabbitMQ's format, such as "NOT_FOUND - no queue 'q' in vhost '/'".
-func (e *exception) replyText() string { return e.code.name() + " - " + e.text }
+// The encoder cuts a long text at its end, so a text that ends with fsm.JobHeadersAdvice is
+// shortened before the advice here.
+func (e *exception) replyText() string {
+	text := e.code.name() + " - " + e.text
+	reason, hasAdvice := strings.CutSuffix(text, fsm.JobHeadersAdvice)
+	if !hasAdvice || len(text) <= command.ShortStringBytesMax {
+		return text
+	}
+	const ending = "..." + fsm.JobHeadersAdvice
+	return strings.ToValidUTF8(reason[:command.ShortStringBytesMax-len(ending)], "") + ending
+}
 
 func exceptionf(code replyCode, method wire.MethodID, format string, args ...any) *exception {
 	return &exception{code, fmt.Sprintf(format, args...), method}

@@ -28,6 +28,8 @@ type fakeBroker struct {
 	inactive  *broker.InactiveError
 	layout    replicated.Layout
 	level     atomic.Uint32 // the cluster's feature level
+
+	jobHeadersOff atomic.Bool // the setting of the virtual host "/"
 }
 
 func newFakeBroker() *fakeBroker {
@@ -107,8 +109,20 @@ func (b *fakeBroker) SchedulingEarly(vhost, queue string, arguments []byte) stri
 	}
 	return fsm.New(fsm.Options{}).SchedulingEarly(vhost, queue, arguments)
 }
-func (b *fakeBroker) View(f func(*fsm.State)) { f(fsm.New(fsm.Options{})) }
-func (b *fakeBroker) MemoryShort() bool       { return b.lowMemory.Load() }
+
+func (b *fakeBroker) View(f func(*fsm.State)) {
+	state := fsm.New(fsm.Options{})
+	if b.jobHeadersOff.Load() {
+		origin := command.Origin{Node: "n1", Boot: 1}
+		off := &command.PutParameter{VHost: "/", Component: fsm.JobHeadersComponent, Name: fsm.JobHeadersParameter, Value: []byte("false")}
+		state.Apply(1, command.AppendEntry(nil, 1, [][]byte{
+			command.AppendOriginOpen(nil, origin), command.AppendBatch(nil, origin, 1, off.Append(nil)),
+		}))
+	}
+	f(state)
+}
+
+func (b *fakeBroker) MemoryShort() bool { return b.lowMemory.Load() }
 
 // CheckMemory answers like a node that has no queues, exchanges or bindings.
 func (b *fakeBroker) CheckMemory(_ context.Context, _ broker.Requester, c command.Command) error {

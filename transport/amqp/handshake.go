@@ -243,6 +243,7 @@ func parseClientProperties(encoded []byte) clientInfo {
 	c.authFailureClose = has("authentication_failure_close")
 	c.nackReason = has("triagemq.nack_reason")
 	c.knownHosts = has("triagemq.known_hosts")
+	c.jobHeaders = has(capabilityJobHeaders)
 	c.commitRefused = has("triagemq.commit_refused")
 	c.hasExtensions = slices.ContainsFunc(table, func(f content.Field) bool { return f.Value == true && strings.HasPrefix(f.Name, "triagemq.") })
 	return c
@@ -305,7 +306,7 @@ func (c *connection) open(vhost string) error {
 		return openException(err)
 	}
 	_ = c.socket.SetDeadline(time.Time{})
-	hosts := c.knownHosts()
+	hosts := c.knownHosts(c.announceJobHeaders())
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.session = session
@@ -322,17 +323,18 @@ func (c *connection) open(vhost string) error {
 
 // knownHosts returns a comma-separated list of node addresses that the client can fail over to, as
 // many as fit into open-ok. The field was called known-hosts up to AMQP 0-9. RabbitMQ leaves it
-// empty, and so does this server unless the client asks for it.
-func (c *connection) knownHosts() string {
+// empty, and so does this server unless the client asks for it. The list starts with first, unless
+// that is empty.
+func (c *connection) knownHosts(first string) string {
 	if !c.client.knownHosts {
-		return ""
+		return first
 	}
 	addrs := c.server.broker.AMQPAddrs()
 	if _, secured := c.socket.(*tls.Conn); secured {
 		addrs = c.server.broker.AMQPSAddrs()
 	}
 	const shortMax = 255
-	list := ""
+	list := first
 	for _, addr := range addrs {
 		if next := strings.TrimPrefix(list+","+addr, ","); len(next) <= shortMax {
 			list = next

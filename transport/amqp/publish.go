@@ -148,14 +148,9 @@ func (ch *channel) checkHeader(header *wire.ContentHeader) *exception {
 			return exc
 		}
 	}
-	if summary.Due {
-		if reason := fsm.DueTimeEarly(c.server.broker.FeatureLevel()); reason != "" {
-			return exceptionf(preconditionFailed, method, "%s", reason)
-		}
-	}
-	if summary.Batch {
-		if reason := fsm.BatchEarly(c.server.broker.FeatureLevel()); reason != "" {
-			return exceptionf(preconditionFailed, method, "%s", reason)
+	if summary.Due || summary.Batch || summary.Debounce {
+		if exc := c.checkJobHeaders(&summary); exc != nil {
+			return exc
 		}
 	}
 	if summary.UserID != nil && string(summary.UserID) != c.user && !slices.Contains(c.identity.Tags, "impersonator") {

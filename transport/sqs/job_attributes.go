@@ -23,12 +23,20 @@ func hasAttribute(attributes map[string]message.Attribute, class content.HeaderC
 }
 
 // jobAttributes returns the attributes on which the state machine acts.
-func jobAttributes(attributes map[string]message.Attribute) map[string]message.Attribute {
+func (c *call) jobAttributes(attributes map[string]message.Attribute) map[string]message.Attribute {
+	const classes = content.ClassDueTime | content.ClassBatch | content.ClassDebounce
+	if !hasAttribute(attributes, classes) || c.hasPlainHeaders() {
+		return nil
+	}
 	selected := maps.Clone(attributes)
-	maps.DeleteFunc(selected, func(name string, _ message.Attribute) bool {
-		return !(content.ClassDueTime | content.ClassBatch | content.ClassDebounce).Has(name)
-	})
+	maps.DeleteFunc(selected, func(name string, _ message.Attribute) bool { return !classes.Has(name) })
 	return selected
+}
+
+// hasPlainHeaders reports whether the caller's virtual host has turned off these attributes.
+func (c *call) hasPlainHeaders() (plain bool) {
+	c.node.View(func(s *fsm.State) { plain = s.HasPlainHeaders(c.who.VHost) })
+	return plain
 }
 
 // checkJobAttributes refuses a message with a due time or a batch if the feature level is too low
@@ -41,8 +49,8 @@ func (c *call) checkJobAttributes(attributes map[string]message.Attribute) error
 	if hasAttribute(attributes, content.ClassBatch) {
 		batchReason = fsm.BatchEarly(c.node.FeatureLevel())
 	}
-	if reason := cmp.Or(dueReason, batchReason); reason != "" {
-		return &broker.Refusal{Code: fsm.NotYet, Text: reason}
+	if reason := cmp.Or(dueReason, batchReason); reason != "" && !c.hasPlainHeaders() {
+		return &broker.Refusal{Code: fsm.NotYet, Text: reason + fsm.JobHeadersAdvice}
 	}
 	return nil
 }

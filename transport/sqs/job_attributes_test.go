@@ -5,6 +5,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/jobs"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/transport/sqs/message"
 )
@@ -98,6 +99,39 @@ func TestBatchesNeedLevel6(t *testing.T) {
 	c = c.sns()
 	completion := notification{Message: "a", Attributes: stringAttributes("x-after-batch", "b")}
 	c.mustFail("Publish", publishRequest{TopicARN: c.addTopic("t"), notification: completion}, codeInvalidParameter, reason)
+}
+
+func turnOffJobHeaders(c *testClient) {
+	_, err := c.node.Operate(c.ctx, func(ref command.Ref) command.Command {
+		return &command.PutParameter{
+			Ref: ref, VHost: "/", Component: fsm.JobHeadersComponent, Name: fsm.JobHeadersParameter, Value: []byte("false"),
+		}
+	})
+	c.check(err)
+}
+
+func TestPlainAttributesAreAcceptedBelowLevel6(t *testing.T) {
+	c, _ := startBesideOlderNode(t)
+	send := sendMessageRequest{queueForSends(c, "q"), outgoingMessage{Body: "a", Attributes: stringAttributes("x-run-in", "soon")}}
+	c.mustFail("SendMessage", send, codeUnsupportedOperation, "job-headers=false")
+	turnOffJobHeaders(c)
+	c.must("SendMessage", send, nil)
+	if got := receiveJob(c, "q").Attributes; got["x-run-in"].StringValue != "soon" {
+		t.Errorf("attributes = %v, want x-run-in as it was sent", got)
+	}
+}
+
+func TestPlainAttributesStayInsideTheEnvelope(t *testing.T) {
+	c := startSNS(t)
+	turnOffJobHeaders(c)
+	topic := c.addTopic("t")
+	c.addSubscriber(topic, "enveloped")
+	c.publishTo(topic, notification{Message: "a", Attributes: stringAttributes("x-after-batch", "b")})
+	queues := *c
+	queues.service = serviceSQS
+	if got := receiveJob(&queues, "enveloped").Attributes; len(got) > 0 {
+		t.Errorf("attributes = %v, want none", got)
+	}
 }
 
 func TestADuplicateIsFoundByTheIDThatItsSenderGot(t *testing.T) {

@@ -64,16 +64,17 @@ func (c *call) planEntry(t *topicState, subscribers []subscriber, n *notificatio
 		}
 		addCopy(raw, 0, body, attributes)
 	}
+	jobAttributes := c.jobAttributes(n.Attributes)
 	if len(enveloped) > 0 {
 		e := newEnvelope(n, body, t.fifo())
 		e.MessageID, e.TopicARN, e.Timestamp = id, t.arn, now.UTC().Format("2006-01-02T15:04:05.000Z")
 		text, sequenceOffset := e.encode()
-		addCopy(enveloped, sequenceOffset, text, jobAttributes(n.Attributes))
+		addCopy(enveloped, sequenceOffset, text, jobAttributes)
 	}
-	if len(entry.Copies) == 0 && hasAttribute(n.Attributes, content.ClassBatch) {
+	if len(entry.Copies) == 0 && hasAttribute(jobAttributes, content.ClassBatch) {
 		// The state machine counts an unroutable member as failed, and refuses an unroutable
 		// completion job. It needs a copy to see their headers.
-		addCopy(nil, 0, "", jobAttributes(n.Attributes))
+		addCopy(nil, 0, "", jobAttributes)
 	}
 	return entry, nil
 }

@@ -23,6 +23,8 @@ type follower struct {
 	steppers []*stepper // sorted by partition
 	next     int        // the partition that is served next
 
+	plainHeaders bool // the virtual host's job headers were ordinary ones when view was loaded
+
 	hasSent      bool // it has made steps since view was loaded
 	isUnfinished bool // it may have more to do, even if nothing changes
 
@@ -52,7 +54,10 @@ func (f *follower) loadAt(now time.Time) time.Time {
 
 // load gives each partition that has records to read a current stepper, and drops the others.
 func (f *follower) load(u *turn) {
-	f.tenant.node.View(func(s *fsm.State) { f.view, _ = s.Feed(f.stamp.VHost, f.stamp.Name) })
+	f.tenant.node.View(func(s *fsm.State) {
+		f.view, _ = s.Feed(f.stamp.VHost, f.stamp.Name)
+		f.plainHeaders = s.HasPlainHeaders(f.stamp.VHost)
+	})
 	if f.view.Version != f.stamp.Version {
 		f.view.Partitions = nil // The next poll replaces this follower.
 	}

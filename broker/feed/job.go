@@ -33,7 +33,9 @@ const deliveryModePersistent = 2
 
 // makeJob returns the job for a record, which shares no memory with it. The text of its error has
 // nothing of the record's content.
-func makeJob(f *fsm.FeedView, partition *fsm.FeedPartitionView, record *stream.Record, loops *loopGuard) (command.FeedJob, error) {
+func makeJob(
+	f *fsm.FeedView, partition *fsm.FeedPartitionView, record *stream.Record, loops *loopGuard, plainHeaders bool,
+) (command.FeedJob, error) {
 	job := command.FeedJob{Offset: record.Offset, RoutingKey: []byte(f.RoutingKey)}
 	p, err := content.DecodeProperties(record.Properties)
 	if err != nil {
@@ -43,7 +45,7 @@ func makeJob(f *fsm.FeedView, partition *fsm.FeedPartitionView, record *stream.R
 	if err != nil {
 		return job, err
 	}
-	p.Headers = content.PathFeed.Filter(p.Headers)
+	p.Headers = fsm.FilterHeaders(content.PathFeed, p.Headers, plainHeaders)
 	key := bytes.Clone(stream.PartitionKey(record.RoutingKey, record.Properties))
 	_, hasHeader := p.Headers.Get(HeaderKey)
 	if !hasHeader && len(key) > 0 {

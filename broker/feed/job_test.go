@@ -20,7 +20,22 @@ var byKey = &fsm.FeedView{
 func jobFor(headers content.Table) (command.FeedJob, error) {
 	p := content.Properties{Has: content.HasHeaders | content.HasUserID, Headers: headers, UserID: "root"}
 	record := &stream.Record{Offset: 42, Message: stream.Message{RoutingKey: []byte("route"), Properties: p.Append(nil)}}
-	return makeJob(byKey, &fsm.FeedPartitionView{Partition: 7}, record, &loopGuard{})
+	return makeJob(byKey, &fsm.FeedPartitionView{Partition: 7}, record, &loopGuard{}, false)
+}
+
+func TestJobKeepsPlainAttemptHeaders(t *testing.T) {
+	p := content.Properties{Has: content.HasHeaders, Headers: content.Table{{Name: content.HeaderRetriesLeft, Value: "2"}}}
+	record := &stream.Record{Message: stream.Message{Properties: p.Append(nil)}}
+	for _, arePlain := range []bool{false, true} {
+		job, err := makeJob(byKey, &fsm.FeedPartitionView{}, record, &loopGuard{}, arePlain)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, _ := content.DecodeProperties(job.Properties)
+		if _, isKept := got.Headers.Get(content.HeaderRetriesLeft); isKept != arePlain {
+			t.Errorf("with plainHeaders = %t, the job has the headers %v", arePlain, got.Headers)
+		}
+	}
 }
 
 func TestRecordCannotSteerTheBroker(t *testing.T) {

@@ -74,7 +74,7 @@ func (c *stepper) read(ctx context.Context, u *turn, wanted size) error {
 
 // addJob builds the job for a record, and reports whether the record can become one.
 func (c *stepper) addJob(record *stream.Record) bool {
-	job, err := makeJob(&c.feed.view, &c.partition, record, &c.feed.tenant.loops)
+	job, err := makeJob(&c.feed.view, &c.partition, record, &c.feed.tenant.loops, c.feed.plainHeaders)
 	if err != nil {
 		if record.Offset == c.partition.Stored.Offset {
 			c.invalid = holdFor(err)

@@ -144,7 +144,7 @@ func (c *Client) checkBatchHeaders(ctx context.Context, m *Message) error {
 	if err != nil {
 		return fmt.Errorf("client: message not sent: %w", err)
 	}
-	if conn.Server.Has(capabilityBatches) {
+	if conn.hasBatches() {
 		return errDelayedBatchJob
 	}
 	return nil

@@ -81,10 +81,18 @@ func (noEvents) Cancelled(string) {}
 
 func (noEvents) Ended(error) {}
 
+// hasBatches reports whether the broker acts on the headers for batches and debounce.
+func (conn *connection) hasBatches() bool {
+	return conn.Server.Has(capabilityBatches) && !conn.Server.PlainHeaders
+}
+
 // checkSupport refuses a message that the broker of this connection would deliver too early.
 func (conn *connection) checkSupport(m *outgoing) error {
 	var reason string
 	switch {
+	case (m.runsLater || m.needsBatches) && conn.Server.PlainHeaders:
+		reason = "Message.RunIn, RunAt, Batch, AfterBatch and DebounceID need the job headers, " +
+			"but the virtual host has the setting job-headers=false"
 	case m.runsLater && !conn.Server.Has(capabilityRunLater):
 		reason = "Message.RunIn and Message.RunAt need TriageMQ 0.6.0 or newer; Message.Delay works with other brokers"
 	case m.needsBatches && !conn.Server.Has(capabilityBatches):

@@ -275,7 +275,7 @@ func (c *Consumer) openChannel(ctx context.Context, conn *connection, pool *work
 	cc.hasNackBecause, cc.hasCommitRefused = conn.Server.Has(capabilityReasons), conn.Server.Has(capabilityCommits)
 	cc.hasRetries = conn.Server.Has(capabilityRetries)
 	cc.hasReports = conn.Server.Has(capabilityReports)
-	cc.hasBatches = conn.Server.Has(capabilityBatches)
+	cc.hasBatches = conn.hasBatches()
 	cc.renews = conn.Server.Has(capabilityRenew) && !c.conf.NoRenewal
 	cc.reportsProgress = cc.renews && conn.Server.Has(capabilityCancel)
 	var err error

@@ -160,7 +160,7 @@ func (cc *consumeChannel) stopRetries() (nacks []wire.Method) {
 
 // Delivered implements link.Events.
 func (cc *consumeChannel) Delivered(x link.Delivery) {
-	d := newDelivery(cc.client.conf.Codec, x.Content)
+	d := newDelivery(cc.client.conf.Codec, x.Content, cc.conn.Server.PlainHeaders)
 	d.Queue, d.Redelivered, d.tag, d.channel = cc.queue, x.Redelivered, x.Tag, cc
 	d.job = &job{tag: x.Tag, receivedAt: time.Now()}
 	if cc.hasBatches {
@@ -173,7 +173,7 @@ func (cc *consumeChannel) Delivered(x link.Delivery) {
 	if d.Redelivered && d.Failures == 0 { // some brokers count only for quorum queues
 		d.Failures = cc.pool.failures.get(d)
 	}
-	if !cc.hasRetries {
+	if !cc.hasRetries || cc.conn.Server.PlainHeaders {
 		d.Attempt, d.LastAttempt = d.Failures+1, false
 	}
 	cc.pool.submit(d)

@@ -43,6 +43,7 @@ type Delivery struct {
 
 	// LastAttempt reports whether the message becomes a dead letter if the handler fails. It is
 	// always false with a broker that does not number attempts, such as TriageMQ before 0.6.0.
+	// A virtual host with the setting job-headers=false does not number them either.
 	LastAttempt bool
 
 	// Batch is the batch that the message was published into, or "". To add a member from a
@@ -72,14 +73,19 @@ type Delivery struct {
 // delivery, and stores some of them in fields. If a handler forwarded those headers, the broker
 // would treat the copy as a duplicate, and confirm it without enqueuing it, or would apply the
 // wrong delay.
-func newDelivery(codec Codec, x link.Content) *Delivery {
+//
+// If plainHeaders is set, the headers for attempts belong to the publisher, and stay.
+func newDelivery(codec Codec, x link.Content, plainHeaders bool) *Delivery {
 	d := &Delivery{codec: codec}
 	d.Message, d.decodeErr = readMessage(x.Exchange, x.Key, x.Properties, x.Body)
 	failures, _ := d.Headers[headerFailures].(int64)
 	d.Failures = int(failures)
 	d.DeduplicationID, _ = d.Headers[headerDeduplication].(string)
 	d.FilterValue, _ = d.Headers[headerFilterValue].(string)
-	d.takeAttemptHeaders()
+	d.Attempt = d.Failures + 1
+	if !plainHeaders {
+		d.takeAttemptHeaders()
+	}
 	for _, header := range []string{headerDeduplication, headerFailures, headerAcquired, headerDelay} {
 		delete(d.Headers, header)
 	}

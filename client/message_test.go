@@ -28,7 +28,7 @@ func TestMessageRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d := newDelivery(jsonCodec{}, link.Content{Exchange: m.Exchange, Key: m.Key, Properties: p.Append(nil), Body: m.Body})
+		d := newDelivery(jsonCodec{}, link.Content{Exchange: m.Exchange, Key: m.Key, Properties: p.Append(nil), Body: m.Body}, false)
 		if d.decodeErr != nil || !reflect.DeepEqual(d.Message, m) {
 			t.Fatalf("decoded message = %+v, %v, want %+v", d.Message, d.decodeErr, m)
 		}
@@ -58,7 +58,7 @@ func TestPerPublishHeadersAreRemoved(t *testing.T) {
 		{Name: "tenant", Value: "acme"}, {Name: headerProducer, Value: "outbox"}, {Name: headerEpoch, Value: int64(2)}, {Name: headerSequence, Value: int64(7)},
 		{Name: headerDelay, Value: int64(-5)}, {Name: headerDeduplication, Value: "once"}, {Name: headerFailures, Value: int64(3)}, {Name: headerAcquired, Value: int64(4)},
 	}}
-	d := newDelivery(jsonCodec{}, link.Content{Properties: properties.Append(nil)})
+	d := newDelivery(jsonCodec{}, link.Content{Properties: properties.Append(nil)}, false)
 	if d.DeduplicationID != "once" || d.Failures != 3 {
 		t.Errorf("newDelivery() = %+v, want DeduplicationID once and 3 failures", d)
 	}

@@ -136,7 +136,7 @@ func (rc *replyChannel) complete(id string, a requestResult) {
 
 // Delivered implements link.Events.
 func (rc *replyChannel) Delivered(x link.Delivery) {
-	a := newDelivery(rc.codec, x.Content)
+	a := newDelivery(rc.codec, x.Content, rc.conn.Server.PlainHeaders)
 	rc.complete(a.CorrelationID, requestResult{a, a.decodeErr})
 }
 

@@ -338,7 +338,7 @@ func (r *streamReader) read(ctx context.Context, sc *streamChannel) error {
 
 // process calls the handler for a message, and acknowledges it if the handler succeeds.
 func (r *streamReader) process(sc *streamChannel, x link.Delivery) error {
-	d := newDelivery(r.client.conf.Codec, x.Content)
+	d := newDelivery(r.client.conf.Codec, x.Content, sc.conn.Server.PlainHeaders)
 	offset, ok := d.Headers[headerStreamOffset].(int64)
 	if !ok {
 		return &streamFailure{error: Reject(cmp.Or(d.decodeErr, errors.New("a message has no offset, so this is not a stream")))}

@@ -41,6 +41,7 @@ type Server struct {
 	ClusterID        string   // empty if the broker does not report one
 	Supersedes       []string // IDs of the clusters that a promotion has replaced with this one
 	Inactive         bool     // the node is a standby or is fenced, so it will refuse the client
+	PlainHeaders     bool     // the virtual host treats the job headers as ordinary headers
 	capabilities     content.Table
 }
 
@@ -59,12 +60,12 @@ const (
 	frameMaxAccepted = 16 << 20
 )
 
-// clientCapabilities lists the capabilities that this client announces. The last three ask TriageMQ
-// to refuse a commit without closing the channel, to list its nodes, and to give the reason for a
-// nack.
+// clientCapabilities lists the capabilities that this client announces. The last four ask TriageMQ
+// to refuse a commit without closing the channel, to report whether the virtual host has turned off
+// the job headers, to list its nodes, and to give the reason for a nack.
 var clientCapabilities = []string{
 	"authentication_failure_close", "basic.nack", "connection.blocked", "consumer_cancel_notify", "exchange_exchange_bindings", "publisher_confirms",
-	"triagemq.commit_refused", "triagemq.known_hosts", "triagemq.nack_reason",
+	"triagemq.commit_refused", "triagemq.job_headers", "triagemq.known_hosts", "triagemq.nack_reason",
 }
 
 // Dial connects, logs in and opens the virtual host, unless ctx ends first. It returns an *Error if
@@ -146,10 +147,22 @@ func (c *Conn) handshake(ctx context.Context, o Options) error {
 	if err := c.roundTrip(&wire.ConnectionOpen{VirtualHost: o.VirtualHost}, &opened); err != nil {
 		return err
 	}
-	if opened.KnownHosts != "" {
-		c.Server.Nodes = strings.Split(opened.KnownHosts, ",")
-	}
+	c.parseKnownHosts(opened.KnownHosts)
 	return nil
+}
+
+// parseKnownHosts reads the list in open-ok. Apart from addresses, it can have a setting of the
+// virtual host.
+func (c *Conn) parseKnownHosts(list string) {
+	for entry := range strings.SplitSeq(list, ",") {
+		switch entry {
+		case "":
+		case "job-headers=false":
+			c.Server.PlainHeaders = true
+		default:
+			c.Server.Nodes = append(c.Server.Nodes, entry)
+		}
+	}
 }
 
 func (c *Conn) parseServerProperties(properties []byte) error {

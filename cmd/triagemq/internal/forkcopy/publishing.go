@@ -48,7 +48,7 @@ func (c *copier) publicationOf(src *source, m *message, repeatsID bool, now time
 		}
 		return p
 	}
-	if _, has := p.Headers[content.HeaderRunAt]; has && src.partition == nil {
+	if _, has := p.Headers[content.HeaderRunAt]; has && src.partition == nil && !src.plainHeaders {
 		// The header may be out of date, because an operator may have ended the wait.
 		delete(p.Headers, content.HeaderRunAt)
 		if delayMillis > 0 { // The copy waits in its queue, as the original did.

@@ -79,3 +79,16 @@ func TestACopyWaitsInItsQueueOnlyIfTheOriginalStillDid(t *testing.T) {
 		}
 	}
 }
+
+func TestACopyKeepsAPlainRunAtHeader(t *testing.T) {
+	src := &source{object: fsm.ObjectName{Name: "jobs"}, plainHeaders: true}
+	m := message{routingKey: "jobs", dueMillis: 1500}
+	m.properties.Headers = content.Table{{Name: content.HeaderRunAt, Value: "noon"}}
+	p := (&copier{destination: new(importer.Destination)}).publicationOf(src, &m, false, time.UnixMilli(1000))
+	if got := p.Headers[content.HeaderRunAt]; got != "noon" {
+		t.Errorf("x-run-at = %v, want the publisher's value", got)
+	}
+	if got := p.Headers[headerDelay]; got != int64(500) {
+		t.Errorf("x-delay = %v, want 500", got)
+	}
+}

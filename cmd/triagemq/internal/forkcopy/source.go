@@ -20,6 +20,8 @@ type source struct {
 	exclusive bool
 	length    int // the number of messages, unless it is a stream
 
+	plainHeaders bool // its virtual host treats the job headers as ordinary headers
+
 	partition      *stream.View // nil unless it is a stream
 	partitionIndex int
 	partitions     int
@@ -51,6 +53,7 @@ func listSources(s *fsm.State) (sources []source) {
 	for _, q := range s.Queues("") {
 		src := source{object: fsm.ObjectName{VHost: q.VHost, Name: q.Name}, serial: q.Serial, exclusive: q.Exclusive}
 		src.length = q.Ready + q.Held + q.Delayed
+		src.plainHeaders = s.HasPlainHeaders(q.VHost)
 		switch {
 		case fsm.IsOwnQueue(q.Name) && q.Name != fsm.DeadQueue:
 		case q.Stream != nil && strings.HasPrefix(q.Name, journalPrefix):

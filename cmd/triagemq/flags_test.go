@@ -83,7 +83,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 	})
 	policy := scheduling(map[string]string{"pattern": anyText, "definition": "null", "apply-to": anyText, "priority": "high", "dry-run": "maybe"})
 	policy["keep-jobs-for"], policy["keep-job-bodies"] = "7", "maybe"
-	vhost := with(map[string]string{"description": anyText, "tags": anyText, "default-queue-type": "fast", "tracing": "maybe"})
+	vhost := with(map[string]string{"description": anyText, "tags": anyText, "default-queue-type": "fast", "tracing": "maybe", "job-headers": "maybe"})
 	binding := with(map[string]string{"key": anyText, "to-exchange": "maybe", "arguments": "[]"})
 	consume := map[string]string{
 		"from": "start", "name": "", "filter": "", "amqp": "h:1", "null": "maybe", "whole": "maybe", "count": "-1",

@@ -136,7 +136,7 @@ func objectTable(objects []apiObject, columns ...column) *output.Table {
 // optionalFields lists the fields that the API leaves out for an exchange that is not an SNS topic,
 // for a connection that is running normally, for a virtual host that is not locked, and on older
 // nodes.
-var optionalFields = []string{"arn", "attributes", "tags", "state_reason", "locked", "locked_at"}
+var optionalFields = []string{"arn", "attributes", "tags", "state_reason", "locked", "locked_at", "job_headers"}
 
 // showCommand returns the show subcommand for the objects that a placeholder stands for.
 func showCommand(noun, placeholder string, fields ...column) Command {

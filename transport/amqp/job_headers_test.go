@@ -3,12 +3,14 @@ package amqp
 import (
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/faketime"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
@@ -79,7 +81,37 @@ func TestClientThatReliesOnJobHeadersMustConnectAgain(t *testing.T) {
 	}
 }
 
+func TestJobHeadersAreAcceptedWhileTheyAreOn(t *testing.T) {
+	b := newFakeBroker()
+	p := &peer{t: t, conn: dial(t, serve(t, b, testConfig())), in: wire.NewReader()}
+	p.open(clientWithCapabilities(capabilityJobHeaders))
+	p.sendWithHeader(content.HeaderRunIn)
+	receive(t, b.sessions, "session").await(t, command.KindPublish)
+}
+
+func TestJobHeadersSettingIsReadOncePerInterval(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		b := newFakeBroker()
+		c := &connection{server: &Server{broker: b}, vhost: "/", jobHeaders: jobHeadersPromise{isMade: true}}
+		if c.isJobHeadersPromiseBroken() {
+			t.Fatal("the promise is broken although the job headers are on")
+		}
+		b.jobHeadersOff.Store(true)
+		if c.isJobHeadersPromiseBroken() {
+			t.Error("the setting was read again at once")
+		}
+		c.jobHeaders.checkedAt = time.Now().Add(-jobHeadersCheckInterval)
+		if !c.isJobHeadersPromiseBroken() {
+			t.Error("the setting was not read again after the interval")
+		}
+	})
+}
+
 func TestLongReplyTextKeepsTheAdvice(t *testing.T) {
+	other := strings.Repeat("x", 300)
+	if got := exceptionf(notFound, 0, "%s", other).replyText(); got != "NOT_FOUND - "+other {
+		t.Errorf("the reply text of another refusal is %q, want it unchanged", got)
+	}
 	for _, name := range []string{strings.Repeat("€", 80), "x" + strings.Repeat("€", 80)} {
 		got := exceptionf(preconditionFailed, 0, "%s%s", name, fsm.JobHeadersAdvice).replyText()
 		if len(got) > command.ShortStringBytesMax || !utf8.ValidString(got) {

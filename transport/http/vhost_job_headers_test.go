@@ -42,6 +42,7 @@ func TestJobHeadersSettingInDefinitions(t *testing.T) {
 	other, _ := startNode(t)
 	other.runSteps(t, []step{
 		turnOffJobHeaders,
+		{"POST", "definitions-check", definitions, 200, "job_headers"},
 		{"POST", "definitions", definitions, 204, ""},
 		{"GET", "vhosts/old", ``, 200, `"job_headers":false`},
 		{"GET", "schedules/old/s", ``, 200, `"x-run-in":"soon"`},

@@ -104,24 +104,32 @@ func (l *leaderState) levelLoop(<-chan struct{}) {
 }
 
 // raiseLevel proposes the next feature level if all members support it and no operator has put it
-// on hold. Each level gets its own log entry.
+// on hold. Each level gets its own log entry, except that level 6 is skipped if possible. It acts
+// on the job headers even in a virtual host that has turned them off.
 func (l *leaderState) raiseLevel() {
-	n := l.node
-	level := n.level.Load()
+	level := l.node.level.Load()
 	next := level + 1
+	if !l.mayRaiseTo(next) {
+		return
+	}
+	if next == feature.Level6 && l.mayRaiseTo(feature.PlainHeaders) {
+		next = feature.PlainHeaders
+	}
+	l.node.logger.Info("raising the feature level because all nodes support the next one", "from", level, "to", next)
+	l.propose(command.AppendFeatureLevel(nil, next), "feature level")
+}
+
+func (l *leaderState) mayRaiseTo(level uint32) bool {
+	n := l.node
 	var allowed uint32
 	n.replica.view(func(s *fsm.State) { allowed = s.LevelAllowed() })
 	members := n.log.Members()
 	for _, m := range members {
-		if m.FeatureLevel < next && m.Node != n.self {
-			return
+		if m.FeatureLevel < level && m.Node != n.self {
+			return false
 		}
 	}
-	if allowed < next || len(members) == 0 || !n.allSupportLevel(l.ctx, members, next) {
-		return
-	}
-	n.logger.Info("raising the feature level because all nodes support the next one", "from", level, "to", next)
-	l.propose(command.AppendFeatureLevel(nil, next), "feature level")
+	return allowed >= level && len(members) > 0 && n.allSupportLevel(l.ctx, members, level)
 }
 
 // allSupportLevel asks every member directly whether it supports a feature level.

@@ -95,7 +95,7 @@ var admissionWays = []admissionWay{
 		name: "expiry", functions: []string{"processDue"}, causes: []arrivalCause{causeTimer},
 		prepare: storedWith("x-message-ttl", int32(1000)), send: func(c *admissionCell) { c.advance(1000) },
 	},
-	{name: "retention", functions: []string{"enforceRetention"}, prepare: storedWith(), send: func(c *admissionCell) {
+	{name: "retention", functions: []string{"expireOldest"}, prepare: storedWith(), send: func(c *admissionCell) {
 		c.apply(attributeChange("source", AttributeRetention, "60"))
 		c.advance(70_000)
 	}},

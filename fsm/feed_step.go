@@ -94,7 +94,7 @@ func (step *feedStep) planJob(plan *publishPlan, c *command.Publish, found *cont
 		return step.loop
 	}
 	if fault := plan.readDueTime(&step.state.env, found); fault != "" {
-		return FeedHold{Cause: FeedInvalid, Reason: fault}
+		return FeedHold{Cause: FeedInvalid, Reason: refuseJobHeader(step.state.env.Level, fault).Text}
 	}
 	if found.Deduplication {
 		var r *refusal

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 	"github.com/triagemq/triagemq/testing/seeds"
@@ -296,6 +297,11 @@ func TestEveryFieldIsClassifiedOverSeeds(t *testing.T) {
 	unlocked.lock()
 	unlocked.unlock()
 	noteFilled(unlocked.state)
+	// It is too short for a job to time out behind one that reports its progress.
+	busy := newBusyWorker(t, command.SetQos{Count: 2})
+	busy.reportForAWhile(1)
+	busy.apply(&command.PutParameter{VHost: "/", Component: JobHeadersComponent, Name: JobHeadersParameter, Value: []byte("false")})
+	noteFilled(busy.state)
 
 	var empty []string
 	for _, seed := range fieldSeeds(t) {
@@ -341,7 +347,7 @@ func fieldSeeds(t *testing.T) (list []uint64) {
 	if !seeds.All(t) {
 		// These fill the rarest fields, so the search ends much sooner. If a change to the
 		// generator makes it slow again, list the last seeds that the test logs with -v.
-		list = []uint64{112, 114, 115, 121, 128, 137, 181, 208, 217, 220, 274, 806}
+		list = []uint64{19, 48, 64, 94, 112, 115, 121, 128, 130, 144, 208, 217, 228, 274}
 	}
 	for seed := range uint64(1000) {
 		list = append(list, seed)

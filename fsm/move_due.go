@@ -36,7 +36,7 @@ func changesDueTime(s *State, from, to *queue, before, after []byte) bool {
 	if s.env.Level < feature.MovesKeepDueTimes || to == nil {
 		return false
 	}
-	for _, name := range [...]string{content.HeaderRunAt, from.args.DueHeader, to.args.DueHeader} {
+	for _, name := range dueHeaderNames(s, from.vhost, from, to) {
 		if dueMillisIn(headersOf(before), name, s.env.Level) != dueMillisIn(headersOf(after), name, s.env.Level) {
 			return true
 		}

@@ -111,7 +111,7 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 			return r
 		}
 	}
-	if found.Deduplication && !isDeclaredRetry(s.env.Level, found.Headers) {
+	if isDeduplicated(s.env.Level, found) {
 		if plan.id, plan.deduplicated, r = dedupIDFor(plan.exchange, plan.queues, found); r != nil && !s.diverged {
 			return r
 		}

@@ -21,6 +21,15 @@ import (
 // A canceled job gives up its ID, so that it can be submitted again. Snapshots share the list of an
 // idWindow, which must therefore only grow at its end. A further element frees the ID.
 
+// isDeduplicated reports whether a client's message has a deduplication ID that applies. A batch
+// drops a repeated completion job itself, and would never end if its only one were dropped.
+func isDeduplicated(level uint32, found *content.Summary) bool {
+	if !found.Deduplication || found.Completion && level >= feature.ExactBatchCounts {
+		return false
+	}
+	return !isDeclaredRetry(level, found.Headers)
+}
+
 // idOwner is the serial of the batch whose member has an ID, or 0, or idFreed.
 type idOwner uint64
 

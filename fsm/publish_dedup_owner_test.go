@@ -64,3 +64,11 @@ func TestDuplicateMemberOfAFIFOTopic(t *testing.T) {
 	d.wantBatch("b", "pending=1")
 	d.wantBatch("c", "failed=1")
 }
+
+func TestCompletionJobsOfTwoBatchesAreNotDuplicates(t *testing.T) {
+	d := newNewestBatchDriver(t, argDeduplication, true)
+	for _, name := range []string{"b", "c", "c"} {
+		d.apply(jobWithHeaders("q", "end", content.HeaderAfterBatch, name, content.HeaderDeduplication, "same"))
+	}
+	d.wantQueue("q", "end b succeeded 0/0/0/0, end c succeeded 0/0/0/0")
+}

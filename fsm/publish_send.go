@@ -284,7 +284,7 @@ func (s *State) planCopy(plan *sendPlan, entry *command.SendEntry, c *command.Se
 	if r := checkSentJob(s, plan.channel.session.vhost, entry, into); r != nil {
 		return r
 	}
-	if into.found.Deduplication {
+	if isDeduplicated(s.env.Level, &into.found) {
 		if p.id, p.deduplicated, r = dedupIDFor(nil, queues, &into.found); r != nil {
 			return r
 		}
@@ -315,7 +315,7 @@ func checkSentJob(s *State, v *vhost, entry *command.SendEntry, c *plannedCopy) 
 		}
 	}
 	if c.plan.links.link&linkCompletes != 0 && len(entry.Copies) > 1 {
-		return refuse(PreconditionFailed, "a message with %s must be routed to exactly one queue", content.HeaderAfterBatch)
+		return refuseJobHeader(s.env.Level, "a message with "+content.HeaderAfterBatch+" must be routed to exactly one queue")
 	}
 	if c.found.Debounce && !s.diverged {
 		return checkDebounceID(s.env.Level, c.plan.queues, c.found.Headers)

@@ -78,6 +78,19 @@ func (s *State) keepForScheduledJobs(q *queue) {
 	s.env.Arm(q, q.expiresMillis())
 }
 
+// dueHeaderNames returns the headers that make a stored job wait in one of the queues.
+func dueHeaderNames(s *State, v *vhost, queues ...*queue) (names []string) {
+	if !v.hasPlainHeaders(s.env.Level) {
+		names = append(names, content.HeaderRunAt)
+	}
+	for _, q := range queues {
+		if q.args.DueHeader != "" {
+			names = append(names, q.args.DueHeader)
+		}
+	}
+	return names
+}
+
 // headerETA holds the due time of a Celery task. A worker holds the task until then.
 const headerETA = "eta"
 
@@ -90,17 +103,9 @@ func (s *State) asDueNow(v *vhost, queues []*queue, properties []byte) (_ []byte
 		return properties, false
 	}
 	s.env.Work += len(properties) / propertyBytesPerWork
-	var names []string
-	if !v.hasPlainHeaders(s.env.Level) {
-		names = append(names, content.HeaderRunAt)
-	}
+	names := dueHeaderNames(s, v, queues...)
 	if isCeleryTask(p.Headers) {
 		names = append(names, headerETA)
-	}
-	for _, q := range queues {
-		if q.args.DueHeader != "" {
-			names = append(names, q.args.DueHeader)
-		}
 	}
 	for _, name := range names {
 		value, _ := p.Headers.Get(name)

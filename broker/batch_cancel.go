@@ -41,7 +41,7 @@ func (n *Node) CancelBatch(ctx context.Context, who Principal, serial uint64) (r
 }
 
 // markCanceled makes a batch cancel its later members, if the feature level allows that. When it
-// returns, this node has every member that was stored before.
+// returns, this node's replica has every member that was stored before the batch was marked.
 func (n *Node) markCanceled(ctx context.Context, who Principal, serial uint64) error {
 	if n.FeatureLevel() < command.KindCancelBatch.Level() {
 		return n.ReadBarrier(ctx)

@@ -104,8 +104,8 @@ func (l *leaderState) levelLoop(<-chan struct{}) {
 }
 
 // raiseLevel proposes the next feature level if all members support it and no operator has put it
-// on hold. Each level gets its own log entry, except that level 6 is skipped if possible. It acts
-// on the job headers even in a virtual host that has turned them off.
+// on hold. Each level gets its own log entry, except that level 6 is skipped if possible. At that
+// level, the broker acts on the job headers even in a virtual host that has turned them off.
 func (l *leaderState) raiseLevel() {
 	level := l.node.level.Load()
 	next := level + 1

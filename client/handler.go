@@ -74,7 +74,7 @@ type Delivery struct {
 // would treat the copy as a duplicate, and confirm it without enqueuing it, or would apply the
 // wrong delay.
 //
-// If plainHeaders is set, the headers for attempts belong to the publisher, and stay.
+// If plainHeaders is set, the attempt headers belong to the publisher, so they are not removed.
 func newDelivery(codec Codec, x link.Content, plainHeaders bool) *Delivery {
 	d := &Delivery{codec: codec}
 	d.Message, d.decodeErr = readMessage(x.Exchange, x.Key, x.Properties, x.Body)

@@ -147,6 +147,9 @@ func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFi
 		a.first.note(q.name, a.place.id)
 		e = gen.messages.Insert(m, a.place.id, place)
 		s.failures.remove(a.place.id) // They belong to the earlier message with this ID.
+		if a.place.firstDueMillis != 0 && delayMillis <= 0 {
+			gen.messages.SetNote(e, store.FirstDue, min(a.place.firstDueMillis, s.env.NowMillis))
+		}
 	}
 	if l != 0 {
 		gen.messages.SetLink(e, store.Link(l))

@@ -12,8 +12,8 @@ import (
 // members that are published. It then searches for the stored members, and cancels them as jobs.
 //
 // An inner batch is one whose completion job is a member. It is marked when that job is canceled or
-// dropped. No search may follow that, because the job can be published long after the cancellation.
-// The members of an inner batch are therefore also canceled when they would be delivered.
+// dropped. That job can be published long after the cancellation, when no search is running. The
+// members of an inner batch are therefore also canceled when they would be delivered.
 
 // cancelBatch applies a CancelBatch. It leaves the batch unmarked if the user may not cancel its
 // members, or if it has ended without any that are pending.
@@ -44,8 +44,8 @@ func cancelAwaitedBatch(s *State, p *principal, e store.Entry) {
 	}
 }
 
-// cancelInnerBatch needs the permission of the user who acts now. Otherwise anyone could cancel a
-// batch by sealing it as a member of a canceled one.
+// cancelInnerBatch marks an inner batch as canceled, if the user behind the current command may
+// cancel it. Otherwise anyone could cancel a batch by sealing it as a member of a canceled one.
 func cancelInnerBatch(s *State, p *principal, inner, outer *batch.Batch) {
 	if !inner.IsCanceled() && p.mayCancel(inner) {
 		inner.QueuedUpToIndex = s.index
@@ -82,9 +82,9 @@ func canceledInnerBatchOf(s *State, e store.Entry) *batch.Batch {
 	return b
 }
 
-// selectUncanceled returns the next selection that is not the member of a canceled inner batch, and
-// cancels those that it passes. If the entry's budget runs out, it selects nothing, and the queue's
-// deadline continues the work.
+// selectUncanceled selects the next message that is not a member of a canceled inner batch, and
+// cancels the members that it skips. If the entry's budget runs out, it selects nothing, and the
+// queue's deadline continues the work.
 func (s *State) selectUncanceled(q *queue, selectOne func() selection) selection {
 	for {
 		next := selectOne()

@@ -28,15 +28,17 @@ func countMember(s *State, links *arrivalLinks, destination uint64, name string)
 // isTemporary reports whether the queue ends with its client, as a queue for debugging does.
 func (q *queue) isTemporary() bool { return q.owner != nil || q.autoDelete && !q.durable }
 
-// hasLastingDestination reports whether an arrival is stored anywhere other than in temporary
-// queues and streams.
+// hasLastingDestination reports whether an arrival is routed anywhere other than to temporary
+// queues and streams. That includes the queues that are full, or drop it as a duplicate.
 func (a *arrival) hasLastingDestination() bool {
 	isLasting := func(q *queue) bool { return q.stream == nil && !q.isTemporary() }
-	return len(a.delay.exchanges) > 0 || slices.ContainsFunc(a.queues, isLasting)
+	return len(a.delay.exchanges) > 0 || slices.ContainsFunc(a.queues, isLasting) ||
+		slices.ContainsFunc(a.duplicateIn, isLasting) || slices.ContainsFunc(a.full, isLasting)
 }
 
-// isExtraCopy reports whether the copy of a member in a queue is only for an observer. It is not a
-// member, or the batch would wait for it, and count it as canceled when its queue goes away.
+// isExtraCopy reports whether the copy of a member in a queue is only for an observer. If such a
+// copy were a member, the batch would wait for it, and would count it as canceled when its queue is
+// deleted.
 func isExtraCopy(s *State, a *arrival, q *queue) bool {
 	if s.env.Level < feature.ExactBatchCounts || a.links.only != 0 || !q.isTemporary() {
 		return false
@@ -133,9 +135,9 @@ func (a *arrival) firstDelaying(s *State) uint64 {
 const workForecast = 20
 
 // firstLeadingTo returns the serial of the first delay queue from which the message will reach the
-// named queue, or any queue if the name is empty. This is the rule of Forecast, which decides
-// whether a dead letter is listed as dead. Failing that, it returns the first delayed exchange, or
-// 0.
+// named queue, or any queue if the name is empty. If there is none, it returns the serial of the
+// first delayed exchange, or 0. It follows the same rule as Forecast, which decides whether a dead
+// letter is listed as dead.
 func (a *arrival) firstLeadingTo(s *State, name string, hasOwnTTL bool) uint64 {
 	for _, q := range a.queues {
 		if q.stream != nil || !q.mayBeDelayQueue() || q.args.MessageTTL == noTTL && !hasOwnTTL {

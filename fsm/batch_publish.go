@@ -283,5 +283,19 @@ func addMember(s *State, ses *session, plan *publishPlan, name []byte) {
 	if failed > 0 {
 		s.batches.Fail(b, failed, reason.dropLabel())
 	}
-	plan.links.link |= memberLink(b.Serial, batch.Pending)
+	state := batch.Pending
+	if isGivenUp(s, ses, plan) {
+		state = batch.Dead
+	}
+	plan.links.link |= memberLink(b.Serial, state)
+}
+
+// isGivenUp reports whether a worker publishes a member to an error queue that nobody reads. That
+// is a failure even if the message is not recognized as a copy, for example because it has no ID.
+func isGivenUp(s *State, ses *session, plan *publishPlan) bool {
+	if s.env.Level < feature.RetryCopies || len(plan.queues) != 1 || plan.copies() != 1 || plan.links.completes != nil {
+		return false
+	}
+	q := plan.queues[0]
+	return !q.hadGet && q.keepsDeadLetters() && ses.hasUnacked()
 }

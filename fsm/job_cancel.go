@@ -92,8 +92,9 @@ func removeCanceled(s *State, gen *generation, e store.Entry, d departure) {
 	}
 }
 
-// dropCanceledPublish takes the queues from a publish whose job or batch has been canceled. The
-// message is confirmed, because a refusal would make its publisher try again. Streams keep it.
+// dropCanceledPublish removes the destination queues from a publish whose job or batch has been
+// canceled. The message is confirmed, because a refusal would make its publisher try again. Streams
+// keep it.
 func dropCanceledPublish(s *State, plan *publishPlan) {
 	recordDuplicate(s, plan.queues, duplicate{content: &plan.content, reason: job.ReasonCanceled})
 	copies := plan.copies()

@@ -88,6 +88,9 @@ func (s *scenario) publish(ref command.Ref, m *scenarioMessage, p content.Proper
 	waitMillis := s.drawWaitMillis()
 	dueMillis := s.nowMillis + waitMillis
 	exchange, key := drawOne(s, "", "jobs"), m.queue.name
+	if way == "delayed exchange" && m.queue.expiresMillis != 0 {
+		way = "" // As in RabbitMQ, a message that has not been routed yet keeps no queue alive.
+	}
 	switch way {
 	case "":
 		dueMillis = s.nowMillis

@@ -49,13 +49,26 @@ func isDeclaredRetry(level uint32, headers []byte) bool {
 	return retries > 0 && findText(headers, "task") != "" && findText(headers, "id") != ""
 }
 
+// isOwnRetry reports whether a routed publish is a copy of a job that its own channel is running.
+// Such a copy is not a duplicate. One from elsewhere may be a resend or a repeated request.
+func isOwnRetry(s *State, ch *channel, c *scannedPublish, plan *publishPlan) bool {
+	if ch.unacked.Live() == 0 {
+		return false
+	}
+	plan.vhost, plan.content = ch.session.vhost, store.Content{RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
+	from, isCopy := findOriginal(s, plan, &c.found, false)
+	return isCopy && !from.isTask && s.store.Info(from.entry).Hold.Channel == ch.serial // Celery declares its retries.
+}
+
 // watchIfNeeded is called for each delivery to a channel. It reads the message only if a copy of it
 // would need to be recognized.
 func watchIfNeeded(s *State, q *queue, e store.Entry) {
-	if q.args.Debounce.On() || s.store.HasLinks() && linkOf(s, e).state() == batch.Pending {
+	if q.watchesAllJobs() || s.store.HasLinks() && linkOf(s, e).state() == batch.Pending {
 		watchJob(s, q.vhost, e)
 	}
 }
+
+func (q *queue) watchesAllJobs() bool { return q.args.Debounce.On() || q.args.Deduplication.On }
 
 // watchJob makes a running job known to findOriginal.
 func watchJob(s *State, v *vhost, e store.Entry) {
@@ -75,6 +88,7 @@ type original struct {
 	entry    store.Entry
 	delivery uint64
 	queue    *queue
+	isTask   bool
 	// next is the serial of the destination at which the job continues, and state is what a member
 	// counts as there.
 	next  uint64
@@ -82,7 +96,7 @@ type original struct {
 }
 
 // applyRetryRule treats a publish that is about to be enqueued as a retry, if it is one. It reports
-// whether that has settled the message's membership in a batch.
+// whether it has decided the message's batch membership.
 func applyRetryRule(s *State, plan *publishPlan, found *content.Summary) (isSettled bool) {
 	if found.Completion || !plan.isQueued() {
 		return false
@@ -102,7 +116,8 @@ func continueJob(s *State, plan *publishPlan, from *original, isDeclared bool) b
 	vhost, l := plan.vhost.name, linkOf(s, from.entry)
 	s.running.Unwatch(vhost, from.delivery) // A job has one retry at a time.
 	if isDeclared {
-		// The retry can end before this delivery does, which must not take the retry's report.
+		// The retry can send its report before this delivery ends. This delivery must not take that
+		// report.
 		s.running.SetLastReport(vhost, from.delivery, s.lastDelivery)
 	}
 	isMember, isCanceled := l.state() == batch.Pending, s.running.Get(from.delivery).Canceled
@@ -115,7 +130,10 @@ func continueJob(s *State, plan *publishPlan, from *original, isDeclared bool) b
 		plan.links.only = from.next
 		return true
 	default:
-		return false
+		if isMember { // It was canceled, and the ack that follows a copy is no success.
+			s.running.MarkTold(vhost, from.delivery)
+		}
+		return from.state == batch.Dead // A copy in an error queue is never a new member.
 	}
 	s.running.MarkTold(vhost, from.delivery)
 	dropCanceledPublish(s, plan)
@@ -134,7 +152,7 @@ func findOriginal(s *State, plan *publishPlan, found *content.Summary, isDeclare
 	}
 	for _, e := range s.running.Watched(plan.vhost.name, id) {
 		info := s.store.Info(e)
-		from = original{entry: e, delivery: info.Hold.Delivery, queue: s.generations[info.Queue].queue}
+		from = original{entry: e, delivery: info.Hold.Delivery, queue: s.generations[info.Queue].queue, isTask: isTask}
 		if from.queue == nil || namesOtherBatch(s, e, found) || !isTask && !hasBody(s, &info, plan.content.Body) {
 			continue
 		}
@@ -166,10 +184,10 @@ func hasBody(s *State, info *store.Info, body []byte) bool {
 	return bytes.Equal(c.Body, body)
 }
 
-// continuationOf returns the destination at which a copy continues a job of the queue from. The
-// copy either returns to that queue, or its worker has given up and has put it into an error queue.
-// The result is 0 if it goes only to other queues, where it is a job of its own. A declared
-// retry continues in any queue.
+// continuationOf returns the destination at which a copy continues a running job. The copy either
+// returns to from, which is the job's queue, or its worker has given up and has put it into an
+// error queue. The result is 0 if it goes only to other queues, where it is a job of its own. A
+// declared retry continues in any queue.
 func (a *arrival) continuationOf(s *State, from *queue, hasOwnTTL, isDeclared bool) (serial uint64, state batch.State) {
 	if slices.Contains(a.queues, from) {
 		return from.serial, batch.Pending
@@ -180,7 +198,7 @@ func (a *arrival) continuationOf(s *State, from *queue, hasOwnTTL, isDeclared bo
 	for _, q := range a.queues {
 		switch {
 		case q.stream != nil:
-		case isDeclared:
+		case isDeclared && !q.keepsDeadLetters(): // A task that is given up keeps its count of retries.
 			return q.serial, batch.Pending
 		case isDeadLetterQueueName(q.name):
 			return q.serial, batch.Dead

@@ -95,3 +95,24 @@ func TestOriginalDoesNotTakeTheReportOfItsRetry(t *testing.T) {
 	d.apply(failureOf("t", "revoked"), ackAll())
 	d.wantBatch("b", "failed=1")
 }
+
+func TestOnlyTheChannelThatRunsAJobRetriesItDespiteDeduplication(t *testing.T) {
+	d := newNewestBatchDriver(t, argDeduplication, true)
+	own := jobWithHeaders("q", "a", content.HeaderDeduplication, "same")
+	repeated := *own
+	repeated.Ref.Channel++
+	d.apply(&command.OpenChannel{Ref: repeated.Ref}, jobFor("done", "other"), &command.Get{Ref: repeated.Ref, Queue: "done"})
+	d.apply(own, getFrom("q"), &repeated, jobWithHeaders("q", "b", content.HeaderDeduplication, "same"))
+	d.requireCounts("q", 0, 1)
+	d.apply(own, own, ackAll())
+	d.requireCounts("q", 1, 0)
+}
+
+func TestMemberWithoutAnIDFailsInAnErrorQueue(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	member := func(queue string) command.Command { return publishWithHeaders(queue, table(content.HeaderBatch, "b")) }
+	d.apply(durableQueue("q_error", nil), member("q_error"), member("q"), getFrom("q"), member("q_error"))
+	d.wantBatch("b", "pending=2 failed=1 dead=1")
+	d.apply(getFrom("q_error"), member("q_error")) // A queue that is polled may be a work queue.
+	d.wantBatch("b", "pending=3 failed=1 dead=1")
+}

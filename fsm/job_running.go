@@ -57,7 +57,7 @@ func renewJobs(s *State, ses *session, c *command.RenewJobs) (Effect, *refusal) 
 		return Effect{}, noRunningJob(q)
 	}
 	isWanted := func(e store.Entry) bool { return !s.running.Get(s.store.Info(e).Hold.Delivery).Canceled }
-	// If a job was submitted again with the ID of a canceled one, a refusal would stop it too.
+	// A new job may have the ID of a canceled one. Refusing the report would also stop the new job.
 	skipsCanceled := s.env.Level >= feature.LastingCancellation && slices.ContainsFunc(found, isWanted)
 	for _, e := range found {
 		if skipsCanceled && !isWanted(e) {

@@ -138,8 +138,8 @@ func (s *State) reportRefusalBy(q *queue, c *store.Content, messages int, reason
 	s.reportLoss(q.vhost, l)
 }
 
-// limitBehind returns the limit for which the queue has just given a reason. It compares the reason
-// with the texts that the queue's limits produce, so it does not depend on their wording.
+// limitBehind returns the limit that caused the refusal with the given reason. It compares the
+// reason with the texts that the queue's limits produce, so it does not depend on their wording.
 func (q *queue) limitBehind(reason string) QueueLimit {
 	switch reason {
 	case "":

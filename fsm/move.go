@@ -156,6 +156,10 @@ func (s *State) moveOne(p *principal, scope *UndoScope, c *command.MoveMessages,
 	if m.place != nil && copied != 0 && edited.queue == m.to && samePlace(m.place.id, m.editedCopy.id) {
 		m.place.occupant = copied
 	}
+	isCompletionJob := linkOf(s, e)&linkCompletes != 0
+	if isCompletionJob && !m.isUndo && m.to.isOrdered() && s.env.Level >= feature.ExactBatchCounts {
+		return false // It would hold up the later jobs of its key, which may be its own members.
+	}
 	var key OrderKey
 	if s.env.Level >= feature.Level5 {
 		key = m.orderKey(q, before.RoutingKey, before.Properties)
@@ -228,6 +232,12 @@ func (s *State) expireEarly(gen *generation, e store.Entry, info *store.Info) bo
 	d.cause = causeEarlyRelease
 	if d.removal != removedForwarded || !s.admit(&d.arrival) {
 		return false
+	}
+	returnsUnread := func(next *queue) bool {
+		return next.mayBeDelayQueue() && next.args.DeadExchange == "" && next.args.DeadKey == q.name
+	}
+	if s.env.Level >= feature.MovesKeepDueTimes && q.delayQueueSetting() != true && slices.ContainsFunc(d.queues, returnsUnread) {
+		return false // q may be the work queue of a retry loop, where a second expiry drops the job.
 	}
 	s.chargeDeadLetter(q)
 	s.deadLetter(gen, e, info, cause)

@@ -7,15 +7,15 @@ import (
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
-// From feature.MovesKeepDueTimes on, a scheduled job takes its due time along when it is moved,
-// edited or deleted. Its headers would not be enough, because an SQS delay leaves none, and the new
-// queue may have no due-from setting. In a system queue, the note in x-moved keeps the time.
+// From feature.MovesKeepDueTimes on, a scheduled job keeps its due time when it is moved, edited or
+// deleted. Its headers would not be enough, because an SQS delay leaves none, and the new queue may
+// have no due-from setting. In a system queue, the note in x-moved keeps the time.
 
 // noteDue is the field of a note in x-moved that holds the due time.
 const noteDue = "due"
 
-// scheduledUntil returns the due time that a queued message takes along, or 0. A completion job
-// gets its time from its batch.
+// scheduledUntil returns the due time that a queued message keeps when it is moved, or 0. A
+// completion job gets its time from its batch.
 func (s *State) scheduledUntil(e store.Entry, info *store.Info) int64 {
 	if s.env.Level < feature.MovesKeepDueTimes || !isScheduled(info) || linkOf(s, e)&linkCompletes != 0 {
 		return 0

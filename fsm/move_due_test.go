@@ -57,3 +57,29 @@ func TestEditOfTheDueTimeReschedulesAJob(t *testing.T) {
 	d.expectCode(edit, OK, "")
 	d.expectWaits("q", 2000)
 }
+
+func TestCompletionJobIsNotMovedToAnOrderedQueue(t *testing.T) {
+	d := newNewestBatchDriver(t, orderedByRoutingKey()...)
+	d.apply(batchMember("q", "a"), batchSeal())
+	d.moveFirst("done", command.WayTo, "q")
+	d.wantQueue("done", "end waits")
+}
+
+func TestUndoIntoADelayedExchangeReplacesNoNewerJob(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.debounce(5000, 0)
+	d.delayTo("q")
+	d.apply(throughExchange("later", jobWithHeaders("", "draft", headerDelay, int32(1000), content.HeaderDebounceID, "page")))
+	d.moveFirst(DelayedPrefix+"later", command.WayTrash, "")
+	d.advance(2000)
+	d.apply(jobWithHeaders("q", "final", content.HeaderDebounceID, "page"))
+	d.moveFirst(DeletedQueue, command.WayBack, "")
+	d.wantQueue("q", "final waits, draft")
+}
+
+func TestRunNowLeavesAReadyJobOfARetryLoop(t *testing.T) {
+	d := newNewestBatchDriver(t, "x-message-ttl", int32(1000), "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "wait")
+	d.apply(durableQueue("wait", deadLettersTo("q", "x-message-ttl", int32(1000))), jobFor("q", "a"))
+	d.moveFirst("q", command.WayNow, "")
+	d.wantQueue("q", "a")
+}

@@ -45,6 +45,8 @@ type movedMessage struct {
 	dueMillis     int64        // due time in the place that it leaves or returns to, or 0
 	editedCopy    copyLocation // the edited copy that replaced it, or the zero value
 
+	firstDueMillis int64 // see keptPlace
+
 	// batchState is its state in its batch before the move. For an undo, prepare sets it to the
 	// state before the move that is undone.
 	batchState batch.State
@@ -58,6 +60,7 @@ func (s *State) newMovedMessage(p *principal, e store.Entry, info *store.Info) m
 	m := movedMessage{content: s.content(*info), source: info.Message, actor: p.Actor()}
 	m.id, m.flags = info.ID, flagsOf(info.ID)
 	m.batchState, m.dueMillis = linkOf(s, e).state(), s.scheduledUntil(e, info)
+	m.firstDueMillis = max(m.dueMillis, s.store.Note(e, store.FirstDue))
 	if s.env.Level >= feature.Level4 {
 		m.expiresMillis = info.ExpiresMillis
 	}
@@ -215,9 +218,13 @@ func (m *movedMessage) undo(s *State, from *queue, name string, p *content.Prope
 	}
 	m.to = from.vhost.moveSource(textField(note, "queue"))
 	if id := m.earlierPlace(s, note); id != (store.ID{}) {
-		m.place = &keptPlace{id: id}
+		m.place = &keptPlace{id: id, firstDueMillis: integerField(note, noteFirstDue)}
 	}
 	m.dueMillis = integerField(note, noteDue)
+	isOverdue := m.to != nil && m.to.newest().exchange != nil && m.dueMillis <= s.env.NowMillis
+	if isOverdue && s.env.Level >= feature.MovesKeepDueTimes && !from.vhost.hasPlainHeaders(s.env.Level) {
+		p.Headers = p.Headers.Without(content.HeaderDebounceID) // It must not replace a newer job.
+	}
 	m.batchState = batchStateIn(note)
 	m.reroute(textField(note, "exchange"), textField(note, "routing-key"))
 	if s.env.Level >= feature.Level4 && textField(note, "to") == from.name {

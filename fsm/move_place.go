@@ -19,12 +19,16 @@ import (
 const (
 	noteID    = "id"     // the ID before the move
 	noteNewID = "new-id" // the ID that the move assigned
+
+	noteFirstDue = "first-due" // see keptPlace
 )
 
 // keptPlace is the place that a message takes in its queue instead of the back.
 type keptPlace struct {
 	id       store.ID
 	occupant store.Entry // the message that leaves the place for it, or 0
+	// firstDueMillis is when a scheduled job was due, or 0. Its old ID only says when it arrived.
+	firstDueMillis int64
 }
 
 // needsPlace reports whether an undo must return a message to its old place in the queue from. Call
@@ -49,7 +53,11 @@ func (m *movedMessage) needsPlace(s *State, from *queue, p *content.Properties) 
 // that gets an ID.
 func (m *movedMessage) placeFields(s *State) content.Table {
 	next := s.messageID(s.ordinal+1, m.flags)
-	return content.Table{{Name: noteID, Value: m.id.Text()}, {Name: noteNewID, Value: next.Text()}}
+	fields := content.Table{{Name: noteID, Value: m.id.Text()}, {Name: noteNewID, Value: next.Text()}}
+	if m.firstDueMillis != 0 {
+		fields = append(fields, content.Field{Name: noteFirstDue, Value: m.firstDueMillis})
+	}
+	return fields
 }
 
 // earlierPlace returns the ID that the message had before the move of a note, or the zero ID if the
@@ -77,7 +85,8 @@ func (s *State) placeOfCopy(q *queue, e store.Entry, original, edited *movedMess
 	}
 	// The flags may differ. They do not affect the order, because the other bits are unique.
 	ordinal := original.id.Ordinal &^ uint32(flagsOf(original.id))
-	return &keptPlace{id: store.ID{Index: original.id.Index, Ordinal: ordinal | uint32(edited.flags)}, occupant: e}
+	id := store.ID{Index: original.id.Index, Ordinal: ordinal | uint32(edited.flags)}
+	return &keptPlace{id: id, occupant: e, firstDueMillis: original.firstDueMillis}
 }
 
 // ordersByRoutingKey reports whether an edited copy needs the routing key of its original to keep

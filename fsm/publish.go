@@ -111,7 +111,7 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 			return r
 		}
 	}
-	if isDeduplicated(s.env.Level, found) {
+	if isDeduplicated(s.env.Level, found) && !isOwnRetry(s, ch, c, plan) {
 		if plan.id, plan.deduplicated, r = dedupIDFor(plan.exchange, plan.queues, found); r != nil && !s.diverged {
 			return r
 		}
@@ -155,7 +155,7 @@ func (plan *publishPlan) describe(cause arrivalCause, v *vhost, c *command.Publi
 func (s *State) routePublish(v *vhost, c *command.Publish, plan *publishPlan) {
 	plan.queues, plan.delay = s.routeFrom(v, plan.exchange, c.RoutingKey, plan.cc.keys, c.Properties)
 	if plan.isCompletionJob && plan.hasLastingDestination() {
-		// It must have a single queue, and someone's temporary queue must not prevent that.
+		// A completion job must go to exactly one queue, so temporary queues are left out.
 		plan.queues = slices.DeleteFunc(slices.Clone(plan.queues), (*queue).isTemporary)
 	}
 	plan.routed = len(plan.queues) + len(plan.delay.exchanges)

@@ -19,10 +19,12 @@ import (
 // succeeds. A cache therefore remembers the batch of each ID.
 //
 // A canceled job gives up its ID, so that it can be submitted again. Snapshots share the list of an
-// idWindow, which must therefore only grow at its end. A further element frees the ID.
+// idWindow, which must therefore only grow at its end. Freeing an ID appends an element instead of
+// removing one.
 
 // isDeduplicated reports whether a client's message has a deduplication ID that applies. A batch
-// drops a repeated completion job itself, and would never end if its only one were dropped.
+// drops a repeated completion job itself, and would never end if deduplication dropped its only
+// completion job.
 func isDeduplicated(level uint32, found *content.Summary) bool {
 	if !found.Deduplication || found.Completion && level >= feature.ExactBatchCounts {
 		return false
@@ -158,6 +160,13 @@ func freeWindowIDs(s *State, gen *generation, info *store.Info) (hasRead bool) {
 	}
 	if q != nil {
 		s.freeID(q.ids, q.scopedID(id, c.Properties))
+	}
+	p, _ := content.DecodeProperties(c.Properties) // It has no notes after an error.
+	for _, value := range moveNotes(&p) {          // The queue that it was published to still has the ID.
+		note, _ := value.(content.Table)
+		if earlier := v.queues[textField(note, "queue")]; earlier != nil {
+			s.freeID(earlier.ids, earlier.scopedID(id, c.Properties))
+		}
 	}
 	if x := v.exchanges[string(c.Exchange)]; x != nil {
 		s.freeID(x.ids, id)

@@ -72,3 +72,13 @@ func TestCompletionJobsOfTwoBatchesAreNotDuplicates(t *testing.T) {
 	}
 	d.wantQueue("q", "end b succeeded 0/0/0/0, end c succeeded 0/0/0/0")
 }
+
+func TestCancellationFreesTheIDInTheQueueFromWhichAJobWasMoved(t *testing.T) {
+	d := newNewestBatchDriver(t, argDeduplication, true, argCacheTTL, int32(60_000))
+	job := jobWithHeaders("q", "a", content.HeaderDeduplication, "same")
+	d.apply(job)
+	d.moveFirst("q", command.WayTo, "done")
+	d.wantCancellation(cancellationOf(d.findJob("done", "a")), cancelRemoved)
+	d.apply(job)
+	d.wantQueue("q", "a")
+}

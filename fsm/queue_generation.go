@@ -29,7 +29,8 @@ type generation struct {
 	// ids counts the messages per deduplication ID. It is nil unless the queue deduplicates without
 	// x-cache-ttl. It is derived.
 	ids map[dedupID]int
-	// memberIDs counts those with x-batch again, per ID and batch. It is nil if ids is.
+	// memberIDs counts the messages with x-batch per deduplication ID and batch. It is nil if ids
+	// is nil.
 	memberIDs map[dedupID]int
 	idPeak    idPeak
 

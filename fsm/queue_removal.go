@@ -124,7 +124,7 @@ func (d *departure) mayBeWatched(s *State, gen *generation) bool {
 	if d.attempt == nil || s.env.Level < feature.RetryCopies {
 		return false
 	}
-	return d.reason == dropCanceled || s.store.HasLinks() || gen.queue != nil && gen.queue.args.Debounce.On()
+	return d.reason == dropCanceled || s.store.HasLinks() || gen.queue != nil && gen.queue.watchesAllJobs()
 }
 
 // drainReason returns the removal reason for the messages of a purged or deleted generation.

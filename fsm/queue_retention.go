@@ -18,7 +18,8 @@ import (
 // The age of a scheduled job counts from when it was due (see queue_scheduled.go). Such a job can
 // be the first in its queue without being the oldest, so the queue also looks behind it.
 
-// scheduledSkippedMax bounds that look. Messages behind more such jobs expire late.
+// scheduledSkippedMax limits how many formerly scheduled jobs the search for the oldest message
+// skips. A message that is behind more of them expires late.
 const scheduledSkippedMax = 64
 
 // enforceRetention expires the ready messages that have outlived the queue's retention period. If

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -11,7 +12,8 @@ import (
 
 // A scheduled job waits in its queue and has never been delivered. No worker can take it yet, so
 // from feature.LimitsFromDueTime on, the queue's TTL and retention period start only when that wait
-// ends. The job's own expiration is a deadline that the publisher has set, and runs from the start.
+// ends. The job's own expiration is a deadline that the publisher has set, and counts from the
+// publish.
 
 // isScheduled reports whether a message is in its first wait.
 func isScheduled(info *store.Info) bool {
@@ -34,10 +36,11 @@ func (q *queue) defersTTL(level uint32) bool {
 	if level < feature.LimitsFromDueTime {
 		return false
 	}
-	if q.args.DueHeader == "" || !q.mayBeDelayQueue() || q.hadGet {
+	if q.args.DueHeader == "" || !q.mayBeDelayQueue() {
 		return true
 	}
-	return isDeadLetterQueueName(q.args.DeadExchange) || isDeadLetterQueueName(q.args.DeadKey)
+	// A guess is not enough, because a work queue looks the same until its first worker starts.
+	return q.delayQueueSetting() != true && !strings.HasPrefix(q.name, "celery_delayed_")
 }
 
 // startLimits starts the queue's time limits for a scheduled job that is about to become ready.
@@ -53,8 +56,9 @@ func (s *State) startLimits(gen *generation, e store.Entry, info *store.Info) {
 	gen.messages.Replace(e, info.Message, info.Priority, min(deadline, cmp.Or(info.ExpiresMillis, deadline)))
 }
 
-// dropEarlyDeadline saves a scheduled job whose queue's TTL was started at a lower feature level,
-// and has now run out. It reports whether the message is such a job.
+// dropEarlyDeadline removes the expired deadline of a job that is still scheduled. Lower feature
+// levels set such deadlines, because they start the queue's TTL on arrival. It reports whether it
+// has removed the deadline.
 func (s *State) dropEarlyDeadline(gen *generation, e store.Entry, info *store.Info) bool {
 	if !isScheduled(info) || !gen.queue.defersTTL(s.env.Level) || s.diverged {
 		return false
@@ -68,8 +72,8 @@ func (s *State) dropEarlyDeadline(gen *generation, e store.Entry, info *store.In
 	return true
 }
 
-// scheduledRecheckMillis is how long a scheduled job counts as a use of its queue in advance. A
-// short x-expires would otherwise cause a stream of log entries while the job waits.
+// scheduledRecheckMillis is how far ahead a queue with scheduled jobs is marked as used. A short
+// x-expires would otherwise cause a stream of log entries while the job waits.
 const scheduledRecheckMillis = 60_000
 
 // keepForScheduledJobs postpones the expiry of a queue that has scheduled jobs.

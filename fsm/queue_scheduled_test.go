@@ -78,12 +78,32 @@ func TestJobScheduledAtLevel6OutlivesItsQueueTTL(t *testing.T) {
 }
 
 func TestDueFromDoesNotLengthenADelayQueue(t *testing.T) {
-	for target, want := range map[string]string{"done": "", "dlq": "a waits"} {
-		d := newNewestBatchDriver(t, "x-message-ttl", int32(1000), "x-dead-letter-exchange", "", "x-dead-letter-routing-key", target)
-		scheduledWays["due-from"](d)
+	for queue, want := range map[string]string{"celery_delayed_0": "", "declared": "", "unused": "a waits"} {
+		d := newNewestBatchDriver(t)
+		d.nowMillis = 1_800_000_000_000
+		d.declare(queue, deadLettersTo("q", "x-message-ttl", int32(1000)))
+		policy := []any{arguments.PolicyDueFrom, "header:when"}
+		if queue == "declared" {
+			policy = append(policy, arguments.PolicyDelayQueue, true)
+		}
+		d.setQueuePolicy(queue, policy...)
+		d.apply(jobWithHeaders(queue, "a", "when", d.nowMillis+5000))
 		d.advance(1000)
-		d.wantQueue("q", want)
+		d.wantQueue(queue, want)
 	}
+}
+
+func TestUndoIntoAnOrderedQueueKeepsTheAgeFromTheDueTime(t *testing.T) {
+	d := newNewestBatchDriver(t, orderedByRoutingKey()...)
+	d.apply(attributeChange("q", AttributeRetention, "60"), jobWithHeaders("q", "a", content.HeaderRunIn, int64(dayMillis)))
+	d.advance(dayMillis)
+	d.editFirst("q", "q")
+	d.wantQueue("q", "edited")
+	d.moveFirst(DeletedQueue, command.WayBack, "")
+	d.advance(59_999)
+	d.wantQueue("q", "a")
+	d.advance(1)
+	d.wantQueue("q", "")
 }
 
 func TestRetentionStartsWhenAJobIsDue(t *testing.T) {

@@ -20,7 +20,7 @@ const (
 
 // JobHeadersAdvice ends every refusal that a job header causes. It is short, because AMQP cuts a
 // reason at 255 bytes.
-const JobHeadersAdvice = " (the virtual host's setting job-headers=false turns such headers off)"
+const JobHeadersAdvice = " (to turn such headers off, set job-headers=false on the virtual host)"
 
 // JobHeadersOffEarly returns the reason why the job headers cannot be turned off at a feature
 // level, or "" if they can.
@@ -31,8 +31,9 @@ func JobHeadersOffEarly(level uint32) string {
 	return feature.NotYet("the setting job-headers=false", feature.PlainHeaders, level)
 }
 
-// allowsPlainHeaders is false at level 6, whose nodes may not know the setting. Earlier levels act
-// on no job header, so there the setting only keeps the front ends from refusing them.
+// allowsPlainHeaders reports whether the job headers can be turned off at a level. They cannot at
+// level 6, whose nodes may not know the setting. Earlier levels act on no job header, so there the
+// setting only keeps the front ends from refusing them.
 func allowsPlainHeaders(level uint32) bool {
 	return level >= feature.PlainHeaders || level < feature.Level6
 }
@@ -85,8 +86,8 @@ func (v *vhost) maskJobHeaders(level uint32, found *content.Summary) {
 	}
 }
 
-// refuseJobHeader refuses a message because of one of its job headers. A schedule stores the text,
-// so it depends on the level.
+// refuseJobHeader refuses a message because of one of its job headers. The text must depend on the
+// feature level, because a schedule stores it in the replicated state.
 func refuseJobHeader(level uint32, fault string) *refusal {
 	if level >= feature.PlainHeaders {
 		fault += JobHeadersAdvice

@@ -26,8 +26,8 @@ type JobSearch struct {
 	// Batch is the serial of a batch. If it is set, the search ignores ID, and finds the pending
 	// members that have not been canceled yet.
 	Batch uint64
-	// MoreBatches has the serials of further batches whose members the search finds with those of
-	// Batch.
+	// MoreBatches has the serials of other batches whose members the search finds, in addition to
+	// those of Batch.
 	MoreBatches map[uint64]bool
 	// Queue limits the search to the jobs that are in a queue, or are waiting elsewhere to enter
 	// it. If it is empty, the search covers all queues that the user may read.

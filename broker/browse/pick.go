@@ -167,7 +167,7 @@ func (p *Picker) pickForMove(m *fsm.MessageView, nowMillis int64, found *Picked)
 }
 
 // endsWaitEarly reports whether a move to another queue makes a scheduled job ready before it is
-// due. A job in a delay queue has no due time that it could take along.
+// due. A job in a delay queue has no due time that a move could keep.
 func (p *Picker) endsWaitEarly(m *fsm.MessageView) bool {
 	keepsDueTime := m.Delayed && p.Level >= feature.MovesKeepDueTimes
 	return p.Way == command.WayTo && !keepsDueTime && JobStateOf(m) == JobScheduled && m.AwaitedBatch() == nil

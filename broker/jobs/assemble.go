@@ -149,7 +149,7 @@ func (a *assembly) addLive(live *Job) {
 }
 
 // isBefore reports whether all recorded deliveries came before the given one. A queue stops
-// counting snoozes at 255, after which deliveries can have the same number.
+// counting a job's SQS snoozes at 255, after which deliveries can have the same number.
 func (j *Job) isBefore(next *Attempt) bool {
 	if next.Delivery != j.Deliveries || len(j.Attempts) == 0 {
 		return next.Delivery > j.Deliveries

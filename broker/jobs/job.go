@@ -76,7 +76,7 @@ type Job struct {
 	// remembered has the failures that the replica has in memory. They stand in for events.
 	remembered      []Attempt
 	hasRecordedPast bool // the result has the queue from which it came
-	uncounted       int  // deliveries that were no attempts, according to the replica
+	uncounted       int  // deliveries that the replica does not count as attempts
 }
 
 // attemptsMax limits Job.Attempts.
@@ -87,7 +87,7 @@ type Attempt struct {
 	// Number is the delivery's x-job-attempt. A delivery that does not count as an attempt, such as
 	// a snooze, has the same number as the next one.
 	Number                     int
-	Delivery                   int // counts every delivery in its queue, as the events do
+	Delivery                   int // its number among all deliveries of the job in this queue
 	StartedMillis, EndedMillis int64
 	Running                    bool
 	Outcome                    job.Outcome // 0 if it is running or not known

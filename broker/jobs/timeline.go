@@ -102,7 +102,7 @@ func (a *Attempt) describeEnd() string {
 		return "The consumer timeout expired " + after + "."
 	case job.WorkerLost:
 		return "The worker's connection or channel was lost " + after + "."
-	case job.Returned: // The event does not say which.
+	case job.Returned: // The event does not say whether it was a snooze.
 		return "The job was snoozed or returned to the queue " + after + ", which does not count as an attempt."
 	case job.NotDeleted:
 		return "The visibility timeout ended " + after + ", and the worker had not deleted the job."

@@ -118,8 +118,8 @@ func InstantLike(old any, millis int64) any {
 	return formatRFC3339(millis)
 }
 
-// formatRFC3339 formats a time from 1970 on, in whole seconds. Before version 3.11, Python cannot
-// parse the zone Z.
+// formatRFC3339 formats a time from 1970 on, in whole seconds. It writes the zone as an offset,
+// because Python before 3.11 cannot parse Z.
 func formatRFC3339(millis int64) string {
 	const daySeconds = 24 * 3600
 	days, seconds := millis/1000/daySeconds, millis/1000%daySeconds

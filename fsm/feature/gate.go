@@ -19,13 +19,13 @@ const (
 	// RetryCopies treats a published copy of a running job as that job's retry.
 	RetryCopies = Level7
 
-	// ExactBatchCounts counts a dead member by the rule of the list of dead letters. It counts a
-	// member that duplicates a job outside its batch, and no longer counts one that its own batch
-	// replaces or the extra copy in a temporary queue.
+	// ExactBatchCounts uses the same rule as the list of dead letters to decide whether a member is
+	// dead. A member that duplicates a job outside its batch counts as failed. A member that
+	// another member replaces is not counted, and neither is an extra copy in a temporary queue.
 	ExactBatchCounts = Level7
 
 	// LastingCancellation lets a batch remember that it was canceled. It frees the deduplication ID
-	// of a canceled job, and keeps that job from stopping a new one with the same ID.
+	// of a canceled job, and keeps the cancellation from stopping a new job with the same ID.
 	LastingCancellation = Level7
 
 	// UnstartedJobsKeepAttempts counts no failure if a job times out in the buffer of a busy

@@ -112,8 +112,8 @@ type exception struct {
 func (e *exception) Error() string { return e.replyText() }
 
 // replyText returns the text in RabbitMQ's format, such as "NOT_FOUND - no queue 'q' in vhost '/'".
-// The encoder cuts a long text at its end, so a text that ends with fsm.JobHeadersAdvice is
-// shortened before the advice here.
+// The encoder would cut fsm.JobHeadersAdvice off the end of a long text, so this function shortens
+// the part before the advice instead.
 func (e *exception) replyText() string {
 	text := e.code.name() + " - " + e.text
 	reason, hasAdvice := strings.CutSuffix(text, fsm.JobHeadersAdvice)

@@ -44,8 +44,8 @@ func (c *connection) jobHeadersOff() (off bool) {
 	return off
 }
 
-// checkJobHeaders refuses a publish whose job headers would be ignored against the client's
-// expectation. The state machine validates their values.
+// checkJobHeaders refuses a publish with job headers if they were turned off after open-ok
+// announced that they are on. The state machine validates their values.
 func (c *connection) checkJobHeaders(found *content.Summary) *exception {
 	if c.isJobHeadersPromiseBroken() {
 		return exceptionf(connectionForced, wire.IDBasicPublish,

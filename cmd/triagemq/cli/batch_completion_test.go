@@ -40,7 +40,7 @@ func TestShowABatchWithADeletedCompletionJob(t *testing.T) {
 	s.expect("message delete done --yes", exit.OK, `Deleted 1 message`)
 	s.publishWithHeaders("done", "b", `"x-after-batch":"b"`)
 	s.expect("batch show b", exit.OK, `\nThe completion job has been deleted\..*abandoned.*does not help.*: triagemq message moves\n`+
-		`The broker dropped 1 further completion job, because a batch has only one\.\n$`)
+		`The broker dropped 1 further completion job, because a batch has only one\.\n\nPENDING IN [^\n]+\nemails [^\n]+\n$`)
 	name := s.expect("message moves", exit.OK, `\n(\w+) [^\n]+delete done`)[1]
 	s.expect("message undo "+name, exit.OK, `1 message`)
 	s.expect("batch show b", exit.OK, `The completion job is waiting for 1 pending member`)

@@ -93,7 +93,7 @@ func TestShowAndCancelNestedBatches(t *testing.T) {
 	s.expect("batch show all", exit.OK, `PENDING IN +READY +RUNNING +DELAYED\ndone +0 +0 +6\nemails +1 +0 +0\n$`)
 	s.expect("batch cancel all --yes", exit.OK, `^Canceled 7 members of batch all\.\n`+
 		`Also canceled the pending members of its inner batches: file-1, file-2, file-3, file-4, file-5 and 1 more\.\n`)
-	s.expect("message list emails --json", exit.OK, `^$`)
+	s.expect("message list emails --json", exit.OK, `^\[\]\n$`)
 }
 
 func TestBatchStatus(t *testing.T) {

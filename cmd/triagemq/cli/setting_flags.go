@@ -25,7 +25,7 @@ func addQueueSettingFlags(fs *flag.FlagSet) settingFlags {
 		"maximum total `size` of the ready messages, or of a stream, such as 500MiB")
 	f.add(fs, "overflow", parseOverflow,
 		"`behavior` of a full queue: drop-head, reject-publish or reject-publish-dlx; by default drop-head")
-	f.add(fs, "message-ttl", millisFrom(0), "`duration` after which a waiting message is dropped or dead-lettered; it starts when a job is due")
+	f.add(fs, "message-ttl", millisFrom(0), "`duration` after which a waiting message is dropped or dead-lettered; for a scheduled or debounced job, it starts when the job is due")
 	f.add(fs, "expires", millisFrom(1), "`duration` after which an unused queue is deleted with its messages")
 	f.add(fs, "consumer-timeout", millisFrom(0), "`duration` for which a consumer may hold a message; 0 means no limit")
 	return f

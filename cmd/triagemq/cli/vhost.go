@@ -46,7 +46,7 @@ func saveVHost(in *Invocation) error {
 	}
 	body := map[string]any{}
 	cmd.fs.BoolFunc("tracing", "copy all published and delivered messages to the exchange amq.rabbitmq.trace", setBoolField(body, "tracing"))
-	cmd.fs.BoolFunc("job-headers", "act on x-run-in, x-batch and the other job headers, as a new virtual host does; "+
+	cmd.fs.BoolFunc("job-headers", "act on x-run-in, x-batch and the other job headers, which is the default for a new virtual host; "+
 		"--job-headers=false makes them ordinary headers", setBoolField(body, "job_headers"))
 	words, err := cmd.open(1)
 	if err != nil {

@@ -55,8 +55,9 @@ type Job struct {
 	Told       bool // the worker has been told of the cancellation
 	FreedID    bool // the job no longer has its deduplication ID
 
-	// LastReport is set once the job has a retry with the same ID. Reports by ID with a higher
-	// number are about that retry.
+	// LastReport is the highest number that a report by ID can have and still apply to this job, or
+	// 0 for no limit. It is set when a retry with the same ID is published, because later reports
+	// are about that retry.
 	LastReport uint64
 }
 

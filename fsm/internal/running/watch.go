@@ -10,8 +10,8 @@ import (
 // A watched job can be found by its ID, so that a publish can be recognized as a copy of it. Only
 // jobs for which that matters are watched.
 
-// These constants limit the watched jobs of a virtual host, and those of them that share an ID. A
-// copy of any further job is not recognized.
+// These constants limit how many jobs are watched in a virtual host, and how many of them may share
+// an ID. A copy of any further job is not recognized.
 const (
 	WatchedMax      = 50_000
 	watchedPerIDMax = 8

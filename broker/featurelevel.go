@@ -107,29 +107,30 @@ func (l *leaderState) levelLoop(<-chan struct{}) {
 // on hold. Each level gets its own log entry, except that level 6 is skipped if possible. At that
 // level, the broker acts on the job headers even in a virtual host that has turned them off.
 func (l *leaderState) raiseLevel() {
-	level := l.node.level.Load()
+	n := l.node
+	level := n.level.Load()
 	next := level + 1
-	if !l.mayRaiseTo(next) {
-		return
-	}
-	if next == feature.Level6 && l.mayRaiseTo(feature.PlainHeaders) {
+	members := n.log.Members()
+	if next == feature.Level6 && n.mayRaiseTo(members, feature.PlainHeaders) {
 		next = feature.PlainHeaders
 	}
-	l.node.logger.Info("raising the feature level because all nodes support the next one", "from", level, "to", next)
+	if !n.mayRaiseTo(members, next) || !n.allSupportLevel(l.ctx, members, next) {
+		return
+	}
+	n.logger.Info("raising the feature level because all nodes support the next one", "from", level, "to", next)
 	l.propose(command.AppendFeatureLevel(nil, next), "feature level")
 }
 
-func (l *leaderState) mayRaiseTo(level uint32) bool {
-	n := l.node
+// mayRaiseTo reports whether all members advertise a level, and no hold prevents it.
+func (n *Node) mayRaiseTo(members []replicated.Member, level uint32) bool {
 	var allowed uint32
 	n.replica.view(func(s *fsm.State) { allowed = s.LevelAllowed() })
-	members := n.log.Members()
 	for _, m := range members {
 		if m.FeatureLevel < level && m.Node != n.self {
 			return false
 		}
 	}
-	return allowed >= level && len(members) > 0 && n.allSupportLevel(l.ctx, members, level)
+	return allowed >= level && len(members) > 0
 }
 
 // allSupportLevel asks every member directly whether it supports a feature level.

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,6 +51,18 @@ func (c *memCluster) levelOfFirstUser(t *testing.T) uint32 {
 	return 0
 }
 
+// levelsInLog replays the log and returns the feature level after each entry.
+func (c *memCluster) levelsInLog() (levels []uint32) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := fsm.New(fsm.Options{})
+	for i, entry := range c.log {
+		s.Apply(uint64(i+1), entry.data)
+		levels = append(levels, s.FeatureLevel())
+	}
+	return levels
+}
+
 // TestNewClusterBeginsAtTheNewestLevel checks that no client of a new cluster sees a lower feature
 // level.
 func TestNewClusterBeginsAtTheNewestLevel(t *testing.T) {
@@ -91,6 +104,9 @@ func TestUnreachableFounderDoesNotDelayClients(t *testing.T) {
 		}
 		if c.nodes[1].node.needsSeed() {
 			t.Error("the cluster has no seed at the newest level")
+		}
+		if slices.Contains(c.levelsInLog(), feature.Level6) {
+			t.Error("the cluster has passed through level 6, which ignores the setting job-headers")
 		}
 	})
 }

@@ -134,15 +134,23 @@ func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFi
 	if delayMillis > 0 && place.ExpiresMillis != 0 && q.defersTTL(s.env.Level) {
 		place.ExpiresMillis = s.expiryMillis(noTTL, &a.enqueueOptions) // see startLimits
 	}
+	var opensMillis int64
 	if q.keys() != nil {
 		s.env.Work += workKey
 		place.Key = finder.find(s, q, &a.content)
+		opensMillis = s.keyOpensMillis(q, place.Key.ID)
+	}
+	if opensMillis != 0 && delayMillis <= 0 {
+		place.ExpiresMillis = s.expiryMillis(s.postponedTTL(q, opensMillis), &a.enqueueOptions)
 	}
 	var e store.Entry
 	if a.place == nil {
 		id := s.nextID(a.flags)
 		e = gen.messages.Push(m, id, place)
 		a.first.note(q.name, id)
+		if opensMillis != 0 {
+			gen.messages.SetNote(e, store.FirstDue, opensMillis)
+		}
 	} else {
 		a.first.note(q.name, a.place.id)
 		e = gen.messages.Insert(m, a.place.id, place)

@@ -91,7 +91,7 @@ func TestInnerBatchIsCanceledWithoutASearch(t *testing.T) {
 				d := newNewestBatchDriver(t)
 				d.apply(batchMember("done", "first"), innerMember("1"), innerMember("2"), innerMember("3"), jobFor("q", "other"))
 				cancel(d)
-				d.wantBatch("inner", "abandoned pending=3")
+				d.wantBatch("inner", "abandoned canceled=3")
 				d.apply(innerMember("4"), take)
 				d.wantQueue("q", "other")
 				d.requireCounts("q", 0, 1)
@@ -163,4 +163,27 @@ func TestCompletionJobIgnoresATemporaryQueue(t *testing.T) {
 	d.apply(batchMember("q", "a"), committing(throughExchange("amq.fanout", batchSeal())))
 	d.wantQueue("done", "end waits")
 	d.wantQueue("debug", "")
+}
+
+func TestCanceledBatchThatIsNeverSealedIsForgotten(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.apply(batchMember("q", "a"))
+	d.markCanceled("b")
+	d.cancelJob("a", cancelRemoved)
+	for _, id := range []string{"dropped", "runs"} {
+		d.advance(BatchKeepMillis - 1000)
+		d.apply(batchMember("q", id))
+	}
+	d.wantQueue("q", "runs")
+}
+
+func TestDelayedMemberOfACanceledInnerBatchDoesNotRun(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.delayTo("q")
+	d.apply(batchMember("done", "first"), throughExchange("later", jobWithHeaders("", "1", content.HeaderBatch, "inner", headerDelay, int32(1000))))
+	d.markCanceled("b")
+	d.apply(batchMember("done", "inner end", content.HeaderAfterBatch, "inner"))
+	d.advance(1000)
+	d.apply(getFrom("q"))
+	d.requireCounts("q", 0, 0)
 }

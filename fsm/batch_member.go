@@ -131,22 +131,26 @@ func (a *arrival) firstDelaying(s *State) uint64 {
 	return 0
 }
 
-// workForecast is the cost of following a message through one delay queue.
-const workForecast = 20
+// These constants bound the work of firstLeadingTo. A visit is one queue that a route has found.
+const (
+	forecastVisitsMax     = 128
+	forecastVisitsPerUnit = 4 // of the entry's budget
+)
 
 // firstLeadingTo returns the serial of the first delay queue from which the message will reach the
 // named queue, or any queue if the name is empty. If there is none, it returns the serial of the
 // first delayed exchange, or 0. It follows the same rule as Forecast, which decides whether a dead
 // letter is listed as dead.
 func (a *arrival) firstLeadingTo(s *State, name string, hasOwnTTL bool) uint64 {
+	f := forecaster{isReplicated: true}
+	defer func() { s.env.Charge(f.visits / forecastVisitsPerUnit) }()
 	for _, q := range a.queues {
 		if q.stream != nil || !q.mayBeDelayQueue() || q.args.MessageTTL == noTTL && !hasOwnTTL {
 			continue
 		}
-		j := journey{state: s, forecaster: &forecaster{isReplicated: true}, properties: a.content.Properties, failedIn: name}
+		j := journey{state: s, forecaster: &f, properties: a.content.Properties, failedIn: name}
 		forecast := Forecast{queues: j.destinations(q, a.content.RoutingKey, true)}
-		s.env.Work += workForecast * (1 + len(j.passed))
-		if forecast.BoundFor(name) || name == "" && len(forecast.queues) > 0 {
+		if forecast.BoundFor(name) || name == "" && len(forecast.queues) > 0 || f.hasGivenUp() {
 			return q.serial
 		}
 	}

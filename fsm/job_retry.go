@@ -56,8 +56,8 @@ func isOwnRetry(s *State, ch *channel, c *scannedPublish, plan *publishPlan) boo
 		return false
 	}
 	plan.vhost, plan.content = ch.session.vhost, store.Content{RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
-	from, isCopy := findOriginal(s, plan, &c.found, false)
-	return isCopy && !from.isTask && s.store.Info(from.entry).Hold.Channel == ch.serial // Celery declares its retries.
+	from, isCopy := findOriginal(s, ch, plan, &c.found, false)
+	return isCopy && !from.isTask && from.isOwn // Celery declares its retries.
 }
 
 // watchIfNeeded is called for each delivery to a channel. It reads the message only if a copy of it
@@ -89,6 +89,7 @@ type original struct {
 	delivery uint64
 	queue    *queue
 	isTask   bool
+	isOwn    bool // it runs on the channel that publishes the copy
 	// next is the serial of the destination at which the job continues, and state is what a member
 	// counts as there.
 	next  uint64
@@ -97,12 +98,12 @@ type original struct {
 
 // applyRetryRule treats a publish that is about to be enqueued as a retry, if it is one. It reports
 // whether it has decided the message's batch membership.
-func applyRetryRule(s *State, plan *publishPlan, found *content.Summary) (isSettled bool) {
+func applyRetryRule(s *State, ch *channel, plan *publishPlan, found *content.Summary) (isSettled bool) {
 	if found.Completion || !plan.isQueued() {
 		return false
 	}
 	isDeclared := isDeclaredRetry(s.env.Level, found.Headers)
-	from, isCopy := findOriginal(s, plan, found, isDeclared)
+	from, isCopy := findOriginal(s, ch, plan, found, isDeclared)
 	if found.Debounce && (isCopy || isDeclared) && mayReplaceNewerJob(s, &plan.arrival) {
 		plan.content.Properties = withoutDebounceID(plan.content.Properties)
 		plan.series = arrivalSeries{}
@@ -140,28 +141,47 @@ func continueJob(s *State, plan *publishPlan, from *original, isDeclared bool) b
 	return true
 }
 
-// findOriginal returns the running job that a publish continues.
-func findOriginal(s *State, plan *publishPlan, found *content.Summary, isDeclared bool) (from original, ok bool) {
+// findOriginal returns the running job that a publish on a channel continues. A job that was routed
+// to several queues can run several times. If the publish fits two of those equally well, it
+// continues neither, because taking the wrong one would hide that one's failure.
+func findOriginal(s *State, ch *channel, plan *publishPlan, found *content.Summary, isDeclared bool) (best original, ok bool) {
 	if s.diverged || !s.running.HasWatched(plan.vhost.name) {
-		return from, false
+		return best, false
 	}
 	s.env.Work += workRetry + len(plan.content.Properties)/propertyBytesPerWork
-	id, isTask, ok := copyIDOf(plan.content.Properties)
-	if !ok {
-		return from, false
+	id, isTask, hasID := copyIDOf(plan.content.Properties)
+	if !hasID {
+		return best, false
 	}
+	bestRank := -1
 	for _, e := range s.running.Watched(plan.vhost.name, id) {
 		info := s.store.Info(e)
-		from = original{entry: e, delivery: info.Hold.Delivery, queue: s.generations[info.Queue].queue, isTask: isTask}
+		from := original{entry: e, delivery: info.Hold.Delivery, queue: s.generations[info.Queue].queue, isTask: isTask}
+		from.isOwn = ch.serial != 0 && info.Hold.Channel == ch.serial
 		if from.queue == nil || namesOtherBatch(s, e, found) || !isTask && !hasBody(s, &info, plan.content.Body) {
 			continue
 		}
 		from.next, from.state = plan.continuationOf(s, from.queue, ttlOf(found) != noTTL, isDeclared)
-		if from.next != 0 {
-			return from, true
+		switch rank := from.rank(); {
+		case from.next == 0:
+		case rank > bestRank:
+			best, bestRank, ok = from, rank, true
+		case rank == bestRank:
+			ok = false
 		}
 	}
-	return from, false
+	return best, ok
+}
+
+// rank says how well a running job fits a copy.
+func (o *original) rank() int {
+	switch {
+	case o.isOwn:
+		return 2
+	case o.next == o.queue.serial:
+		return 1
+	}
+	return 0
 }
 
 // namesOtherBatch reports whether a publish names a batch to which the running job does not belong.

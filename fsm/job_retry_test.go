@@ -1,10 +1,12 @@
 package fsm
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // celeryTask returns a task for "q" in Celery's protocol. Its body differs for each retry.
@@ -115,4 +117,53 @@ func TestMemberWithoutAnIDFailsInAnErrorQueue(t *testing.T) {
 	d.wantBatch("b", "pending=2 failed=1 dead=1")
 	d.apply(getFrom("q_error"), member("q_error")) // A queue that is polled may be a work queue.
 	d.wantBatch("b", "pending=3 failed=1 dead=1")
+}
+
+func TestRetryOfAJobThatRunsInSeveralQueues(t *testing.T) {
+	second := command.Ref{Conn: 1, Channel: 2, Incarnation: driverChannel.Incarnation}
+	third := command.Ref{Conn: 1, Channel: 3, Incarnation: driverChannel.Incarnation}
+	for name, c := range map[string]struct {
+		publisher     command.Ref
+		exchange, key string
+		want          string
+	}{
+		"to its queue":           {third, "", "done", "pending=1 failed=1"},
+		"on its channel":         {second, "amq.fanout", "", "pending=1 failed=1"},
+		"that fits both equally": {third, "amq.fanout", "", "pending=2 succeeded=1 failed=1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newNewestBatchDriver(t)
+			d.bindToFanout("q", "done")
+			d.apply(&command.OpenChannel{Ref: second}, &command.OpenChannel{Ref: third})
+			d.apply(throughExchange("amq.fanout", celeryTask("t", 0, content.HeaderBatch, "b")), getFrom("q"), &command.Get{Ref: second, Queue: "done"})
+			retry := throughExchange(c.exchange, celeryTask("t", 1, content.HeaderBatch, "b"))
+			retry.Ref, retry.RoutingKey = c.publisher, []byte(c.key)
+			d.apply(retry, &command.Ack{Ref: second, Tag: 1}, nackAll(false))
+			d.wantBatch("b", c.want)
+		})
+	}
+}
+
+func TestTransactionSettlesAJobBeforeItPublishesTheRetry(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.apply(batchMember("q", "a"), batchMember("q", "b"), batchMember("q", "c"), getFrom("q"), getFrom("q"), getFrom("q"))
+	d.apply(committing(&command.Ack{Ref: driverChannel, Tag: 1}, jobFor("q", "a")))
+	d.wantBatch("b", "pending=3")
+	d.apply(committing(&command.Nack{Ref: driverChannel, Tag: 2}, ackAll(), jobFor("q", "b")))
+	d.wantBatch("b", "pending=1 succeeded=1 failed=1")
+}
+
+func TestDeadLetterInATangleOfDelayQueuesIsFollowedOnlyBriefly(t *testing.T) {
+	d := newDriverAt(t, feature.LevelMax)
+	d.declare("q", table("x-dead-letter-exchange", "amq.fanout"))
+	for i := range 50 {
+		d.declare(fmt.Sprint(i), table("x-dead-letter-exchange", "amq.fanout", "x-message-ttl", int32(1000)))
+		d.bindToFanout(fmt.Sprint(i))
+	}
+	d.apply(batchMember("q", "a"))
+	d.reject("q")
+	// Each copy of the dead letter costs one unit.
+	if spent := d.state.limits.bulkBudget - d.state.env.Budget; spent < 50+forecastVisitsMax/forecastVisitsPerUnit || spent > 150 {
+		t.Errorf("the rejection spent %d units of the budget, want those of its copies and of one short forecast", spent)
+	}
 }

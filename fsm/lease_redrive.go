@@ -66,7 +66,7 @@ func (s *State) redrive(gen *generation, e store.Entry, info *store.Info, rc *st
 	arrived := messages.Back(target.args.ClampPriority(letter.priority))
 	messages.SetReceipt(arrived, carried)
 	if !target.attributes.FIFO { // see arrivalIndex
-		messages.SetNote(arrived, store.FirstDue, s.store.Note(e, store.FirstDue))
+		messages.SetNote(arrived, store.FirstDue, min(s.store.Note(e, store.FirstDue), s.env.NowMillis))
 	}
 	s.deadLettered[cause.reason]++
 	// The history describes a message at the end of its last delivery.

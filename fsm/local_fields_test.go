@@ -64,6 +64,8 @@ func disposableWhen[T any](condition func(owner *T) bool) localField {
 	return localField{perturb: disposable.perturb, when: func(_ *State, owner any) bool { return condition(owner.(*T)) }}
 }
 
+func isOldGeneration(gen *generation) bool { return gen.queue == nil || gen.queue.newest() != gen }
+
 // localFields lists the fields that may differ between replicas, as package.type.field.
 var localFields = map[string]localField{
 	// The node sets these. A replicaSet has replicas of different origins.
@@ -187,7 +189,9 @@ var localFields = map[string]localField{
 	"store.Store.observer": {},
 
 	// Only the newest generation of a queue is asked for deduplication IDs.
-	"fsm.generation.ids": disposableWhen(func(p *generation) bool { return p.queue == nil || p.queue.newest() != p }),
+	"fsm.generation.ids": disposableWhen(isOldGeneration),
+	// It must stay allocated while ids is.
+	"fsm.generation.memberIDs": {when: disposableWhen(isOldGeneration).when},
 
 	// A snapshot does not contain removed objects.
 	"fsm.continuation.overflowQueue": disposableWhen(func(r *continuation) bool { return r.overflowQueue != nil && r.overflowQueue.Removed() }),

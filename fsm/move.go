@@ -188,7 +188,7 @@ func (s *State) mayArrive(p *principal, m *movedMessage) bool {
 	if !m.deleted && (m.to == nil || !p.canMoveTo(m.to) || !s.admitMoved(m, causeMove)) {
 		return false // a move never displaces messages at the destination
 	}
-	return m.editor == nil || m.editor.allows(m)
+	return m.fitsWhenDue(s) && (m.editor == nil || m.editor.allows(m))
 }
 
 // endDelay ends the delay of a message. From feature level 4 on, the message keeps waiting if

@@ -37,7 +37,10 @@ func changesDueTime(s *State, from, to *queue, before, after []byte) bool {
 		return false
 	}
 	for _, name := range dueHeaderNames(s, from.vhost, from, to) {
-		if dueMillisIn(headersOf(before), name, s.env.Level) != dueMillisIn(headersOf(after), name, s.env.Level) {
+		value, isGiven := dueHeader(headersOf(after), name)
+		millis, fault := instantMillis(value, s.env.Level)
+		isInvalid := isGiven && fault != "" // A mistake must not make the job run at once.
+		if !isInvalid && millis != dueMillisIn(headersOf(before), name, s.env.Level) {
 			return true
 		}
 	}
@@ -54,4 +57,14 @@ func (m *movedMessage) keepDueTime(env *kernel.Env, cause arrivalCause) {
 	if env.Level >= feature.MovesKeepDueTimes && !m.isRescheduled && !m.isReplay {
 		a.dueTimes.ownMillis = max(a.dueTimes.ownMillis, m.dueMillis)
 	}
+}
+
+// fitsWhenDue reports whether the length limit of its new queue has room for an admitted message
+// beside the jobs that are scheduled there. An undo only returns what the queue had before.
+func (m *movedMessage) fitsWhenDue(s *State) bool {
+	if s.env.Level < feature.MovesKeepDueTimes || m.deleted || m.isUndo || !m.to.args.Limited() {
+		return true
+	}
+	count := m.to.ready() + m.to.scheduled() + 1
+	return m.arrival.dueTimes.ownMillis <= s.env.NowMillis || !m.to.args.Exceeds(int64(count), m.to.bytes())
 }

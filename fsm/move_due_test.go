@@ -83,3 +83,23 @@ func TestRunNowLeavesAReadyJobOfARetryLoop(t *testing.T) {
 	d.moveFirst("q", command.WayNow, "")
 	d.wantQueue("q", "a")
 }
+
+func TestEditToAnInvalidDueTimeKeepsTheOldOne(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	scheduledWays["due-from"](d)
+	edit := editTo(&d.messages("q")[0], "q", "m", "a")
+	edit.Properties = jobWithHeaders("q", "a", "when", "tomorrow").Properties
+	d.expectCode(edit, OK, "")
+	d.expectWaits("q", 5000)
+}
+
+func TestMoveLeavesScheduledJobsThatWouldOverflowTheirNewQueue(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.declare("small", table("x-max-length", int32(2)))
+	d.apply(jobFor("small", "ready"))
+	for _, id := range []string{"a", "b"} {
+		d.apply(jobWithHeaders("q", id, content.HeaderRunIn, int32(5000)))
+		d.moveFirst("q", command.WayTo, "small")
+	}
+	d.wantQueue("q", "b waits")
+}

@@ -234,7 +234,7 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 		s.setPublishAside(ch.session.vhost, *m, plan.cc.flags, dropUnroutable)
 	}
 	mayBeRetry := found.Debounce || s.running.HasWatched(plan.vhost.name)
-	isSettled := mayBeRetry && applyRetryRule(s, plan, found)
+	isSettled := mayBeRetry && applyRetryRule(s, ch, plan, found)
 	if found.Batch && !isSettled {
 		joinBatches(s, ch.session, plan, found)
 	}

@@ -145,7 +145,7 @@ func (s *State) addID(w *idWindow, id dedupID, owner idOwner, receipt Receipt) {
 		return
 	}
 	s.expireIDs(w)
-	w.add(expiringID{id: id, untilMillis: w.nextExpiry(&s.env), owner: owner}, receipt)
+	w.add(expiringID{id: id, untilMillis: w.nextExpiry(&s.env, owner), owner: owner}, receipt)
 	s.env.Arm(w, w.order[0].untilMillis)
 	s.env.MarkDirty(w)
 }
@@ -367,7 +367,7 @@ func (w *idWindow) full(s *State) bool {
 		s.expireIDs(w)
 		return int64(len(w.expiries)) >= w.Size
 	}
-	return int64(len(w.order)-w.countExpired(s.env.NowMillis)) >= w.Size
+	return int64(w.used(&s.env)) >= w.Size
 }
 
 // countExpired counts the expired IDs that have not been removed yet, which are at the front of

@@ -40,16 +40,29 @@ const idFreed idOwner = math.MaxInt64
 
 // nextExpiry returns the expiry time of the next element. An ID that is added after it was freed
 // gets a later time than before, so that the time identifies the element.
-func (w *idWindow) nextExpiry(env *kernel.Env) int64 {
+func (w *idWindow) nextExpiry(env *kernel.Env, owner idOwner) int64 {
 	untilMillis := max(kernel.AddMillis(env.NowMillis, w.SpanMillis), 1)
 	if len(w.order) == 0 || env.Level < feature.LastingCancellation {
 		return untilMillis
 	}
 	last := w.order[len(w.order)-1]
-	if last.owner == idFreed {
+	if last.owner == idFreed && owner != idFreed {
 		return max(untilMillis, kernel.AddMillis(last.untilMillis, 1))
 	}
 	return max(untilMillis, last.untilMillis)
+}
+
+// elementsPerIDMax bounds the elements of a window relative to its size. An ID that was freed takes
+// two of them until it would have expired.
+const elementsPerIDMax = 4
+
+// used returns the number of IDs that count toward the window's size.
+func (w *idWindow) used(env *kernel.Env) int {
+	elements := len(w.order) - w.countExpired(env.NowMillis)
+	if env.Level < feature.LastingCancellation {
+		return elements
+	}
+	return max(min(elements, len(w.expiries)), elements/elementsPerIDMax)
 }
 
 // indexOf returns the position in order of an ID that the window has.

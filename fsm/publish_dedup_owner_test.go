@@ -82,3 +82,16 @@ func TestCancellationFreesTheIDInTheQueueFromWhichAJobWasMoved(t *testing.T) {
 	d.apply(job)
 	d.wantQueue("q", "a")
 }
+
+func TestCancellationsNeitherFillNorLengthenAWindow(t *testing.T) {
+	d := newNewestBatchDriver(t, argDeduplication, true, argCacheTTL, int32(1000), argCacheSize, int32(4))
+	unique := func(id string) command.Command { return jobWithHeaders("q", id, content.HeaderDeduplication, id) }
+	d.apply(unique("a"), unique("b"), unique("c"), unique("d"))
+	for _, id := range []string{"a", "b", "c", "d"} {
+		d.cancelJob(id, cancelRemoved)
+	}
+	d.apply(unique("x"))
+	d.advance(1001)
+	d.apply(unique("x"))
+	d.wantQueue("q", "x, x")
+}

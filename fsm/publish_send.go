@@ -6,6 +6,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/auth"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -257,7 +258,8 @@ func (s *State) sendToTopic(plan *sendPlan, entry *command.SendEntry, queues [][
 
 // firstQueuedCopy summarizes the first copy of an entry that has a queue, if there is one.
 func firstQueuedCopy(s *State, v *vhost, entry *command.SendEntry, queues [][]*queue) (found content.Summary) {
-	if i := slices.IndexFunc(queues, func(list []*queue) bool { return len(list) > 0 }); i >= 0 {
+	i := slices.IndexFunc(queues, func(list []*queue) bool { return len(list) > 0 })
+	if i >= 0 && s.env.Level >= feature.ExactBatchCounts {
 		found, _ = content.Scan(entry.Copies[i].Properties) // validated by the decoder
 		v.maskJobHeaders(s.env.Level, &found)
 	}

@@ -157,7 +157,7 @@ func (q *queue) onDeadline(s *State) {
 	case q.vhost.isLocked(): // Unlocking starts a new period.
 	case q.expiresMillis() > s.env.NowMillis:
 		s.env.Arm(q, q.expiresMillis())
-	case s.env.Level >= feature.LimitsFromDueTime && q.hasScheduledJobs():
+	case s.env.Level >= feature.LimitsFromDueTime && q.scheduled() > 0:
 		s.keepForScheduledJobs(q)
 	case s.diverged: // The cluster may have replaced the queue with one that does not expire.
 		s.markUsed(q)

@@ -79,6 +79,9 @@ func takeLinks(s *State, e store.Entry, state batch.State) (taken arrivalLinks) 
 	if l == 0 {
 		return taken
 	}
+	if b := canceledInnerBatchOf(s, e); b != nil {
+		b.QueuedUpToIndex = s.index // The copies must not escape the cancellation.
+	}
 	info := s.store.Info(e)
 	s.generations[info.Queue].messages.SetLink(e, store.Link(l&linkDebounced))
 	if l.state() != batch.NoMember && s.batches.Count(l.batch(), l.state(), -1) != nil {

@@ -20,13 +20,44 @@ func isScheduled(info *store.Info) bool {
 	return info.Delayed && info.Acquired == 0 && info.Delay.Postponed == 0
 }
 
-func (q *queue) hasScheduledJobs() bool {
+// scheduled returns the number of the queue's scheduled jobs.
+func (q *queue) scheduled() (n int) {
 	for _, gen := range q.generations {
-		if !gen.draining && gen.messages.Scheduled() > 0 {
-			return true
+		if !gen.draining {
+			n += gen.messages.Scheduled()
 		}
 	}
-	return false
+	return n
+}
+
+// keyOpensMillis returns the time until which scheduled jobs will hold up a message that is about to
+// join an ordered key, or 0. Its limits start then too. The newest messages of the key know the time.
+func (s *State) keyOpensMillis(q *queue, key store.KeyID) (millis int64) {
+	if s.env.Level < feature.LimitsFromDueTime || !q.isOrdered() || q.scheduled() == 0 {
+		return 0
+	}
+	for _, e := range q.keys().Newest(key) {
+		if e == 0 {
+			continue
+		}
+		if info := s.store.Info(e); isScheduled(&info) {
+			millis = max(millis, info.Delay.DueMillis)
+		}
+		millis = max(millis, s.store.Note(e, store.FirstDue))
+	}
+	if millis <= s.env.NowMillis {
+		return 0
+	}
+	return millis
+}
+
+// postponedTTL returns the queue's TTL, counted from now, for a message whose TTL starts later.
+func (s *State) postponedTTL(q *queue, startMillis int64) int64 {
+	if q.args.MessageTTL == noTTL {
+		return noTTL
+	}
+	// With a TTL of 0, a waiting consumer must still get the job.
+	return kernel.AddMillis(startMillis-s.env.NowMillis, max(q.args.MessageTTL, 1))
 }
 
 // defersTTL reports whether the queue's TTL starts when a job is due. The exception is a delay
@@ -46,13 +77,13 @@ func (q *queue) defersTTL(level uint32) bool {
 // startLimits starts the queue's time limits for a scheduled job that is about to become ready.
 func (s *State) startLimits(gen *generation, e store.Entry, info *store.Info) {
 	q := gen.queue
-	gen.messages.SetNote(e, store.FirstDue, s.env.NowMillis)
+	startMillis := max(s.env.NowMillis, s.store.Note(e, store.FirstDue)) // see keyOpensMillis
+	gen.messages.SetNote(e, store.FirstDue, startMillis)
 	s.markUsed(q)
 	if q.args.MessageTTL == noTTL || !q.defersTTL(s.env.Level) {
 		return
 	}
-	// With a TTL of 0, a waiting consumer must still get the job.
-	deadline := kernel.AddMillis(s.env.NowMillis, max(q.args.MessageTTL, 1))
+	deadline := kernel.AddMillis(s.env.NowMillis, s.postponedTTL(q, startMillis))
 	gen.messages.Replace(e, info.Message, info.Priority, min(deadline, cmp.Or(info.ExpiresMillis, deadline)))
 }
 

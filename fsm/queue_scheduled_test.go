@@ -177,3 +177,23 @@ func TestRunNowUpdatesTheDueHeaders(t *testing.T) {
 		})
 	}
 }
+
+func TestLimitsStartWhenAScheduledJobStopsHoldingUpItsKey(t *testing.T) {
+	for name, limit := range map[string]batchStep{
+		"TTL":       policyStep("q", "message-ttl", int32(60_000)),
+		"retention": applyStep(attributeChange("q", AttributeRetention, "60")),
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newNewestBatchDriver(t, orderedByRoutingKey()...)
+			limit(d)
+			d.apply(jobWithHeaders("q", "a", content.HeaderRunIn, int64(dayMillis)), jobFor("q", "b"),
+				jobWithHeaders("q", "c", content.HeaderRunIn, int32(1000)), jobFor("q", "d"))
+			d.advance(1000)
+			d.advance(dayMillis - 1000)
+			d.advance(59_999)
+			d.wantQueue("q", "a, b, c, d")
+			d.advance(1)
+			d.wantQueue("q", "")
+		})
+	}
+}

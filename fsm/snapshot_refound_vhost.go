@@ -32,6 +32,9 @@ func (s *State) RefoundOnly(index uint64, name string) {
 	s.beginRefounding(index)
 	s.parameters.Delete(&command.DeleteParameter{Name: LevelHoldParameter}) // It need not exist.
 	s.raiseLevel(feature.Level6)
+	if v.jobHeadersOff {
+		s.raiseLevel(feature.PlainHeaders) // Level 6 would act on the headers.
+	}
 	s.lockVHost(v)
 	for _, other := range kernel.BySerial(s.vhosts) {
 		if other != v {

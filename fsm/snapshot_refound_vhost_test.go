@@ -243,6 +243,16 @@ func TestRefoundOnlySelectsUsers(t *testing.T) {
 	}
 }
 
+func TestRefoundOnlyKeepsTheJobHeadersOff(t *testing.T) {
+	d := newTwoTenantDriver(t, feature.Level5)
+	d.apply(&command.PutParameter{VHost: "shop", Component: JobHeadersComponent, Name: JobHeadersParameter, Value: []byte("false")})
+	for vhost, want := range map[string]uint32{"shop": feature.PlainHeaders, "/": feature.Level6} {
+		if got := refoundOnly(t, snapshotBytes(t, d.state), vhost).FeatureLevel(); got != want {
+			t.Errorf("after keeping %s, the feature level is %d, want %d", vhost, got, want)
+		}
+	}
+}
+
 func TestRefoundOnlyWithoutUsersIsNotOpenToAnyone(t *testing.T) {
 	d := newTwoTenantDriver(t, feature.Level6)
 	d.apply(&command.DeleteUser{Name: "root"})

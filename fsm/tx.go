@@ -143,6 +143,7 @@ func (s *State) decodeSettleRequest(kind command.Kind, ref command.Ref, payload 
 
 // executeTxCommands executes the validated commands of a transaction.
 func (s *State) executeTxCommands(ch *channel, commands []byte, publishes []validatedPublish) {
+	retried := findRetriedJobs(s, ch, commands)
 	var c scannedPublish
 	for rest := commands; len(rest) > 0; {
 		kind, ref, payload, after, err := command.DecodeHead(rest)
@@ -156,7 +157,7 @@ func (s *State) executeTxCommands(ch *channel, commands []byte, publishes []vali
 		}
 		if kind != command.KindPublish {
 			req := s.decodeSettleRequest(kind, ref, payload)
-			s.settleTags(ch, &req)
+			retried.settle(s, ch, &req)
 			continue
 		}
 		s.checkDecoded(c.Decode(ref, payload))
@@ -166,6 +167,7 @@ func (s *State) executeTxCommands(ch *channel, commands []byte, publishes []vali
 		s.rerouteTxPublish(ch, &c.Publish, &plan)
 		s.publish(ch, &c, &plan)
 	}
+	retried.flush(s, ch)
 }
 
 // rerouteTxPublish routes a transaction's message again, after the earlier commands have been

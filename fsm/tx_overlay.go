@@ -308,7 +308,7 @@ func (o *txOverlay) addID(serial uint64, id dedupID, w *idWindow, known int, siz
 	c := o.delta(serial)
 	if w != nil {
 		if known = len(w.expiries); o.rules == txRulesExact {
-			known = len(w.order) - w.countExpired(o.state.env.NowMillis)
+			known = w.used(&o.state.env)
 		}
 		o.expireIDs(w, c)
 		o.newIDs++

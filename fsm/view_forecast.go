@@ -50,7 +50,11 @@ type forecaster struct {
 	steps   int        // work done so far, in the units of route.Matcher
 	// isReplicated makes it ignore the node's own counters, so that all replicas agree.
 	isReplicated bool
+	visits       int // routes and the queues that they have found
 }
+
+// hasGivenUp reports whether a forecast for Apply has become too costly.
+func (f *forecaster) hasGivenUp() bool { return f.isReplicated && f.visits > forecastVisitsMax }
 
 type forecastKey struct {
 	source        uint64
@@ -159,7 +163,7 @@ const delayQueuesMax = automaticDeathsMax
 // expire returns the destinations of the message after it expires in q.
 func (j *journey) expire(q *queue, keys []string) []*queue {
 	x, ok := q.deadExchange()
-	if !ok || len(j.passed) >= delayQueuesMax {
+	if !ok || len(j.passed) >= delayQueuesMax || j.hasGivenUp() {
 		return nil
 	}
 	j.passed[q] = true
@@ -198,6 +202,7 @@ func (j *journey) route(v *vhost, x *exchange, keys []string) []*queue {
 	j.preview.keys = keys
 	queues, _, byKeyAlone := j.preview.traverse(j.state, v, x, j.properties)
 	j.steps += j.preview.steps
+	j.visits += 1 + len(queues)
 	j.readHeaders = j.readHeaders || !byKeyAlone
 	return slices.Clone(queues) // follow routes again while it reads the result
 }

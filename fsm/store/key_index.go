@@ -253,6 +253,16 @@ func (k *KeyIndex) Ready(id KeyID) int {
 	return 0
 }
 
+// Newest returns the newest ready entry of an ordered key, and its newest other entry. Either is 0
+// if there is none.
+func (k *KeyIndex) Newest(id KeyID) (entries [2]Entry) {
+	if slot := k.table.find(&k.store.keys, &id); slot != 0 && k.ordered {
+		key := k.store.keys.records.at(slot)
+		entries = [2]Entry{Entry(key.readyTree.last), Entry(key.otherTree.last)}
+	}
+	return entries
+}
+
 // Head returns the ready entry that a key delivers next, whether or not the key is open.
 func (k *KeyIndex) Head(id KeyID) (e Entry, ok bool) {
 	if slot := k.table.find(&k.store.keys, &id); slot != 0 {

@@ -5,8 +5,8 @@ type Note uint8
 
 // These are the notes. Snapshots and digests depend on their order.
 const (
-	// FirstDue is the time at which an entry that arrived delayed first became ready. Its ID only
-	// says when it arrived.
+	// FirstDue is the time at which an entry that arrived delayed first became ready, or at which
+	// such entries stop holding up its ordered key. Its ID only says when it arrived.
 	FirstDue Note = iota
 	// Snoozes is the number of an entry's Deliveries that its worker has ended with a snooze.
 	Snoozes

@@ -125,6 +125,9 @@ func (r *request) applyEdit(c *command.ReplayEdited, properties []byte, given fi
 	if err := r.checkBatchUnchanged(originalHeaders, p.Headers); err != nil {
 		return "", err
 	}
+	if err := r.checkNewDueTime(changedByEdit(originalHeaders, p.Headers)); err != nil {
+		return "", err
+	}
 	if c.Properties, err = r.encodeProperties(&p, len(c.Body)); err != nil {
 		return "", err
 	}

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
@@ -114,7 +115,7 @@ func (r *request) checkHeaderChanges(m *moveRequest) error {
 		reason := fmt.Sprintf("changing the headers of many messages needs feature level %d, and the cluster is at level %d; upgrade all nodes first", feature.Level4, level)
 		return &apiError{status: nethttp.StatusConflict, code: "conflict", reason: reason}
 	default:
-		return r.checkBatchHeadersKept(m.headers)
+		return cmp.Or(r.checkBatchHeadersKept(m.headers), r.checkNewDueTime(changedByMove(m.headers)))
 	}
 	return nil
 }

@@ -116,7 +116,8 @@ func (cmd *batchCommand) printReplay(result *schema.BatchReplay, undo string) {
 	w := cmd.in.Stdout
 	printSentence(w, cmd.replaySummary(result))
 	if result.Left > 0 {
-		printSentence(w, fmt.Sprintf("Skipped %s. A dead letter stays if it is unacked, or if its queue is missing or full.",
+		printSentence(w, fmt.Sprintf("Skipped %s. A dead letter stays if it is unacked, or if its queue is missing or full. "+
+			"To run a job that its worker has published to an error queue, use \"triagemq message move\".",
 			output.Count(result.Left, "dead letter")))
 	}
 	if result.Replayed == 0 {

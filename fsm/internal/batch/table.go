@@ -165,10 +165,10 @@ func (t *Table) Cancel(b *Batch, user string) {
 }
 
 // CountCanceled records members that were published after the cancellation, and were not stored.
-// The batch must not have ended.
+// The batch must not have ended. They do not keep it from being forgotten, or a name that is used
+// every day would stay canceled forever.
 func (t *Table) CountCanceled(b *Batch, count int) {
 	b.Canceled += int64(count)
-	b.ChangedMillis = t.env.NowMillis
 	t.noteChange(b)
 }
 
@@ -203,6 +203,9 @@ func (t *Table) End(b *Batch, outcome Outcome) {
 	v.open.Remove(b.element)
 	delete(t.byJob, b.Job.ID)
 	b.Outcome, b.EndedMillis, b.Job = outcome, t.env.NowMillis, Place{}
+	if outcome == Abandoned && b.IsCanceled() { // Its members are about to be canceled.
+		b.Canceled, b.Pending = b.Canceled+b.Pending, 0
+	}
 	b.element = v.ended.PushBack(b)
 	t.env.Disarm(b)
 	t.env.Arm(b, kernel.AddMillis(b.EndedMillis, KeepMillis))

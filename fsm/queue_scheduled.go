@@ -30,8 +30,9 @@ func (q *queue) scheduled() (n int) {
 	return n
 }
 
-// keyOpensMillis returns the time until which scheduled jobs will hold up a message that is about to
-// join an ordered key, or 0. Its limits start then too. The newest messages of the key know the time.
+// keyOpensMillis returns the time until which scheduled jobs will hold up a message that joins an
+// ordered key now, or 0. The queue's limits start at that time for the message too. Each message
+// passes the time on to the next, so only the newest ones of the key are read.
 func (s *State) keyOpensMillis(q *queue, key store.KeyID) (millis int64) {
 	if s.env.Level < feature.LimitsFromDueTime || !q.isOrdered() || q.scheduled() == 0 {
 		return 0

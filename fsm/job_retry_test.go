@@ -167,3 +167,18 @@ func TestDeadLetterInATangleOfDelayQueuesIsFollowedOnlyBriefly(t *testing.T) {
 		t.Errorf("the rejection spent %d units of the budget, want those of its copies and of one short forecast", spent)
 	}
 }
+
+func TestOnlyACeleryTaskDeclaresARetry(t *testing.T) {
+	d := newNewestBatchDriver(t, argDeduplication, true)
+	for _, headers := range [][]any{nil, {"retries", int32(1), "id", "t"}, {"retries", int32(1), "task", "send"}} {
+		d.apply(jobWithHeaders("q", "a", append(headers, content.HeaderDeduplication, "same")...))
+	}
+	d.wantQueue("q", "a")
+}
+
+func TestCopyOfAJobOutsideABatchCanJoinOne(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.debounce(1000, 0)
+	d.apply(jobFor("q", "a"), getFrom("q"), batchMember("q", "a"))
+	d.wantBatch("b", "pending=1")
+}

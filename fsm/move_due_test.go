@@ -103,3 +103,11 @@ func TestMoveLeavesScheduledJobsThatWouldOverflowTheirNewQueue(t *testing.T) {
 	}
 	d.wantQueue("q", "b waits")
 }
+
+func TestChangeOfHeadersIntoAMissingQueueReschedulesNothing(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	later := jobWithHeaders("q", "a", content.HeaderRunAt, "2030-01-31T09:00Z").Properties
+	if changesDueTime(d.state, d.state.vhosts["/"].queues["q"], nil, jobFor("q", "a").Properties, later) {
+		t.Error("changesDueTime() = true without a destination")
+	}
+}

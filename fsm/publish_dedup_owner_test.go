@@ -95,3 +95,11 @@ func TestCancellationsNeitherFillNorLengthenAWindow(t *testing.T) {
 	d.apply(unique("x"))
 	d.wantQueue("q", "x, x")
 }
+
+func TestDuplicateWithAnEmptyBatchNameCreatesNoBatch(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.apply(deduplicatingExchange("unique"), &command.Bind{Ref: driverChannel, Source: "unique", Destination: "q"})
+	job := throughExchange("unique", jobWithHeaders("", "a", content.HeaderBatch, "", content.HeaderDeduplication, "same"))
+	d.apply(job, job)
+	d.wantBatch("", "unknown")
+}

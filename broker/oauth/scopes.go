@@ -70,9 +70,9 @@ func (c *Config) scopesOf(claims *claimSet) (scopes string, invalid []string, _ 
 	return scopes, invalid, nil
 }
 
-// withAliases returns the scopes of a token and those of its aliases. It drops an alias that only
-// the client has named, even if the name has the form of a scope, because an alias may have been
-// defined to give that scope fewer rights.
+// withAliases returns the scopes of a token and those of its aliases. It drops an alias that is not
+// among the token's groups, even if the name has the form of a scope, because an alias may have
+// been defined to give that scope fewer rights.
 func (c *Config) withAliases(claims *claimSet) (all []string, dropped []droppedScope) {
 	groups := c.groupsOf(claims)
 	for _, group := range groups {
@@ -84,26 +84,51 @@ func (c *Config) withAliases(claims *claimSet) (all []string, dropped []droppedS
 			if !isAlias {
 				all = append(all, text)
 			} else if len(scopes) > 0 && !slices.Contains(groups, text) {
-				reason := fmt.Errorf("the token has the alias %.200q only in the claim %q, which a client can choose; "+
-					"aliases apply to the claims in group-claims", text, claim)
-				dropped = append(dropped, droppedScope{text, reason})
+				dropped = append(dropped, droppedScope{text, misplacedAliasError(text, claim)})
 			}
 		}
 	}
 	return all, dropped
 }
 
-// groupsOf returns the values to which aliases apply.
+// misplacedAliasError says why an alias in a claim grants nothing.
+func misplacedAliasError(alias, claim string) error {
+	if isChosenByClient(claim) {
+		return fmt.Errorf("the token has the alias %.200q only in the claim %q, which a client can choose; "+
+			"aliases apply to the claims in group-claims", alias, claim)
+	}
+	return fmt.Errorf("the token has the alias %.200q only as one word of a longer value in the claim %q; "+
+		"name that claim in group-claims, and let the issuer send several groups as an array", alias, claim)
+}
+
+// groupsOf returns the values to which aliases apply. A string with spaces may be the name of one
+// group, so its words count only if they are scopes.
 func (c *Config) groupsOf(claims *claimSet) (groups []string) {
 	for _, claim := range c.GroupClaims {
 		groups = append(groups, claims.names(claim)...)
 	}
 	for _, claim := range c.ScopeClaims {
-		if !isChosenByClient(claim) {
-			groups = append(groups, c.scopesIn(claims, claim)...)
+		if isChosenByClient(claim) {
+			continue
+		}
+		groups = append(groups, claims.names(claim)...)
+		for _, value := range claims.values(claim) {
+			groups = append(groups, c.scopesByAudience(value)...)
+			for _, word := range wordsOf(value) {
+				if c.isScope(word) {
+					groups = append(groups, word)
+				}
+			}
 		}
 	}
 	return groups
+}
+
+// isScope reports whether a text is a valid scope for this broker.
+func (c *Config) isScope(text string) bool {
+	bare, isOurs := strings.CutPrefix(text, c.scopePrefix())
+	_, err := scope.Parse(bare)
+	return isOurs && err == nil
 }
 
 // claimsWithScopes returns the claims whose values may be scopes themselves.
@@ -114,15 +139,21 @@ func (c *Config) claimsWithScopes() []string {
 	return slices.Concat([]string{scopeClaim}, c.ScopeClaims)
 }
 
-// scopesIn returns the scopes in a claim. As in RabbitMQ, the claim may be an object that maps each
-// audience to scopes without a prefix.
+// scopesIn returns the scopes in a claim.
 func (c *Config) scopesIn(claims *claimSet, claim string) (scopes []string) {
 	for _, value := range claims.values(claim) {
 		scopes = append(scopes, wordsOf(value)...)
-		byAudience, _ := value.(map[string]any)
-		for _, bare := range wordsOf(byAudience[c.Audience]) {
-			scopes = append(scopes, c.scopePrefix()+bare)
-		}
+		scopes = append(scopes, c.scopesByAudience(value)...)
+	}
+	return scopes
+}
+
+// scopesByAudience returns this broker's scopes if the value of a claim is an object that maps each
+// audience to scopes without a prefix, as in RabbitMQ.
+func (c *Config) scopesByAudience(value any) (scopes []string) {
+	byAudience, _ := value.(map[string]any)
+	for _, bare := range wordsOf(byAudience[c.Audience]) {
+		scopes = append(scopes, c.scopePrefix()+bare)
 	}
 	return scopes
 }

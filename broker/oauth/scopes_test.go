@@ -45,6 +45,8 @@ func TestRightsOfAToken(t *testing.T) {
 		issuer = "https://id.example.com"
 		audience = "triagemq"
 		aliases.platform = ["triagemq.tag:administrator"]
+		aliases."tag:ops" = ["triagemq.tag:administrator"]
+		aliases."triagemq.ops" = ["triagemq.tag:administrator"]
 		aliases."Shop Team" = ["triagemq.tag:management"]
 		aliases."ann@example.com" = ["triagemq.tag:monitoring"]
 		aliases."triagemq.read:*/*" = ["triagemq.read:shop/*"]
@@ -75,7 +77,21 @@ func TestRightsOfAToken(t *testing.T) {
 		{"an unverified address in scope-claims", `scope-claims = ["email"]`,
 			`{"email": "ann@example.com", "email_verified": false}`, storedUser},
 
-		{"an alias in scope-claims", roles, `{"roles": "sales platform"}`, admin},
+		{"an alias in scope-claims", roles, `{"roles": ["sales", "platform"]}`, admin},
+		{"a single alias in scope-claims", roles, `{"roles": "platform"}`, admin},
+		{"an alias with a space in scope-claims", roles, `{"roles": "Shop Team"}`, manager},
+		{"a name in scope-claims that contains an alias", roles, `{"roles": "former platform staff"}`,
+			outcome{refusal: `the alias "platform" only as one word of a longer value in the claim "roles"`}},
+		{"such a name in an array", roles, `{"roles": ["former platform staff"]}`, storedUser},
+		{"such a name beside a scope", roles, `{"roles": "former platform staff", "scope": "triagemq.read:a/b"}`,
+			outcome{scopes: "read:a/b", invalid: "platform"}},
+		{"a name that contains an alias like a scope without its prefix", roles, `{"roles": "former tag:ops"}`,
+			outcome{refusal: "only as one word"}},
+		{"a name that contains an alias with the prefix", roles, `{"roles": "former triagemq.ops"}`,
+			outcome{refusal: "only as one word"}},
+		{"a narrowed scope among others", roles, `{"roles": "triagemq.tag:x triagemq.read:*/*"}`,
+			outcome{scopes: "read:shop/* tag:x"}},
+		{"an alias by audience", roles, `{"roles": {"triagemq": "ops"}}`, admin},
 		{"an alias in scope", groups, `{"scope": "openid platform"}`, onlyIn("scope")},
 		{"an alias in a listed scope", `scope-claims = ["scope"]`, `{"scope": "platform"}`, onlyIn("scope")},
 		{"an alias in a listed scp", `scope-claims = ["scp"]`, `{"scp": ["platform"]}`, onlyIn("scp")},

@@ -145,6 +145,7 @@ func (r *statusReporter) fetchStatus(ctx context.Context, m replicated.Member) s
 		}
 	}
 	reply.ID, reply.Server, reply.Voter, reply.Boot = m.Name, m.Node, m.Voter, m.Boot
+	reply.NotInGossip = m.NotInGossip
 	reply.Version, reply.Supported = cmp.Or(reply.Version, m.Version), cmp.Or(reply.Supported, m.FeatureLevel)
 	reply.AMQP, reply.AMQPS = cmp.Or(m.AMQP, reply.AMQP), cmp.Or(m.AMQPS, reply.AMQPS)
 	reply.Peer = cmp.Or(m.Peer, reply.Peer)

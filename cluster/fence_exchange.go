@@ -18,7 +18,8 @@ import (
 // the same cluster. Each sends one sites.Notice as JSON, the dialer first. A node dials:
 //   - the nodes that sites.Peers.ToNotify returns, once per exchangeInterval;
 //   - all members when it starts, if any of them could be a standby;
-//   - all nodes that it has met in gossip, while it has no data (see fence_empty.go).
+//   - all nodes that it has met in gossip, while it has no data (see fence_empty.go);
+//   - the members that are missing from its gossip (see gossip_repair.go).
 //
 // The old site thus learns of a promotion as soon as any of its nodes and any node of the new site
 // can reach each other, in either direction.
@@ -140,7 +141,9 @@ func (g *Group) acceptNotices(l *mux.Listener) {
 }
 
 func (g *Group) ownNotice() sites.Notice {
-	return sites.NewNotice(g.Cluster(), g.fenceRecord(), g.machine.Layout().Forks, g.gossip.Addrs())
+	notice := sites.NewNotice(g.Cluster(), g.fenceRecord(), g.machine.Layout().Forks, g.gossip.Addrs())
+	notice.Name, notice.Gossip = g.cfg.NodeID, g.gossip.Addr()
+	return notice
 }
 
 // receiveNotice reads a notice, and adopts what it says about this node's cluster.

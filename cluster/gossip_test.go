@@ -114,3 +114,35 @@ func TestClusterWithCertificates(t *testing.T) {
 		})
 	}
 }
+
+// TestMembersFindEachOtherWithoutTheirJoinNode restarts a cluster whose --join lists name only a
+// node that is gone, and then replaces a node that has lost its disk.
+func TestMembersFindEachOtherWithoutTheirJoinNode(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, fastPromotion).start()
+	c.awaitAllVoters()
+	sent := c.leader().send(c.leader().openStream(), 1, 5)
+	for _, x := range c.nodes {
+		x.awaitApplied(sent...)
+	}
+	c.stop()
+	retired := freeAddr(t)
+	for _, x := range c.nodes {
+		x.cfg.BootstrapExpect, x.cfg.Join = 1, []string{retired}
+	}
+	// The third node stays down, so that no gossip remembers its address.
+	lost := c.nodes[2]
+	for _, x := range c.nodes[:2] {
+		x.start()
+	}
+	for _, x := range c.nodes[:2] {
+		eventually(t, "gossip to list the running members", func() bool {
+			members := x.group.Members()
+			return !members[0].NotInGossip && !members[1].NotInGossip && members[2].NotInGossip
+		})
+	}
+	lost.cfg.DataDir = t.TempDir()
+	lost.start()
+	lost.awaitApplied(sent...)
+	c.awaitAllVoters()
+}

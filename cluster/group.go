@@ -156,7 +156,7 @@ func (g *Group) Members() []replicated.Member {
 	var out []replicated.Member
 	layout := g.machine.Layout()
 	for _, s := range g.configuration() {
-		meta, _, known := g.gossip.Member(string(s.ID))
+		meta, alive, known := g.gossip.Member(string(s.ID))
 		placement, _ := layout.Placement(string(s.ID))
 		m := replicated.Member{
 			Node:         string(s.ID),
@@ -173,6 +173,7 @@ func (g *Group) Members() []replicated.Member {
 			Version:      meta.Version,
 			Boot:         meta.Boot,
 			FeatureLevel: meta.LevelKnown,
+			NotInGossip:  !alive,
 		}
 		if !known {
 			m.Name, m.Peer = datadir.NameOf(m.Node), string(s.Address)

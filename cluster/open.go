@@ -225,7 +225,7 @@ func (g *Group) start() error {
 	g.wg.Go(func() { g.acceptNotices(notices) })
 	g.askBeforeServing()
 	for _, run := range []func(){
-		g.watchFence, g.watchStalls, g.respondToStalls,
+		g.watchFence, g.watchStalls, g.respondToStalls, g.repairGossip,
 		g.bootstrapSingleNode, g.watchLeadership, g.watchLeaderExit, g.watchConflicts, g.watchGossip, g.watchMemberStatus, g.takeSnapshots, g.watchDiskSpace,
 		func() { g.acceptStreams(streams) },
 		func() { g.acceptCalls(calls) },

@@ -121,6 +121,20 @@ var nodeSection = section{
 			remedy:  "Finish the [upgrade](../operations/upgrades.md).",
 		},
 		{
+			code: NotInGossip, harm: harmRisk, severity: Warning,
+			meaning: "A node has answered on its peer port for " + inWords(memberGrace) + ", but is missing from " +
+				"the gossip. New nodes may then be unable to join.",
+			remedy: "Open the gossip port between the nodes in both directions, for TCP and UDP. If the node " +
+				"runs a version before 0.7.0, also check that its `--join` names a running node.",
+		},
+		{
+			code: FeatureLevelLow, harm: harmRisk, severity: Warning,
+			meaning: "The [feature level](../operations/upgrades.md#feature-levels) has been lower than the " +
+				"nodes' version allows for " + inWords(memberGrace) + ". The finding gives the reason. If you " +
+				"hold the level with `feature_level_max`, this is a note.",
+			remedy: "Remove the hold, or bring back or remove the nodes that the finding names.",
+		},
+		{
 			code: SwitchStuck, harm: harmCluster, severity: Warning,
 			meaning: "A switch of sites has lasted " + inWords(switchGrace) + " longer than its timeout and its " +
 				"drain time together.",

@@ -101,6 +101,8 @@ const (
 	DiskFilling         Code = "disk_filling"
 	Certificate         Code = "certificate"
 	Versions            Code = "versions"
+	FeatureLevelLow     Code = "feature_level_low"
+	NotInGossip         Code = "not_in_gossip"
 	ZoneDataDiffers     Code = "zone_data_differs"
 	ZoneDataOld         Code = "zone_data_old"
 	ZoneDataUnknown     Code = "zone_data_unknown"

@@ -113,8 +113,10 @@ var kinds = []KindTraits{
 	},
 	{
 		Kind: KindNode, Label: "node", Title: "Nodes", Audience: VHostUsers,
-		path:        "cluster",
-		codes:       []Code{DiskFilling, Certificate, ZoneDataOld, ZoneDataUnknown, ZoneDataUnusable, IssuerUnreachable},
+		path: "cluster",
+		codes: []Code{
+			DiskFilling, Certificate, ZoneDataOld, ZoneDataUnknown, ZoneDataUnusable, IssuerUnreachable, NotInGossip,
+		},
 		newExaminer: examinedElsewhere, // by nodeExaminer
 	},
 	{
@@ -122,7 +124,7 @@ var kinds = []KindTraits{
 		path: "cluster",
 		codes: []Code{
 			QuotasExceedNode, Versions, ZoneDataDiffers, SwitchStuck, VotersInOneZone, IssuersDiffer, BackupFailed,
-			BackupOverdue, BackupCleanupFailed, BackupSettingsDiffer, FixedLimit, LogBusy,
+			BackupOverdue, BackupCleanupFailed, BackupSettingsDiffer, FixedLimit, LogBusy, FeatureLevelLow,
 		},
 		newExaminer: examinedElsewhere, // by nodeExaminer and vhostExaminer
 	},

@@ -22,6 +22,7 @@ type nodeExaminer struct {
 	disks   memories[string, trend] // by server ID; the level is the negative of the room
 	stored  trend                   // the bytes of all virtual hosts
 	records recordGrowth
+	members memberExaminer
 }
 
 // nodesSummary holds what the rules for work need to know about the nodes.
@@ -47,6 +48,7 @@ func (e *nodeExaminer) examine(r *round, facts *nodeFacts, work *workSummary) (s
 	checkSwitch(r, &facts.status)
 	checkZones(r, &facts.status)
 	checkVersions(r, facts.status.Nodes)
+	e.members.examine(r, &facts.status)
 	checkZoneData(r, facts.status.Nodes, work.usesTimeZones)
 	for _, n := range facts.details {
 		for _, c := range n.Certificates {

@@ -155,4 +155,5 @@ type Member struct {
 
 	Version      string // according to gossip; empty if unknown
 	FeatureLevel uint32 // highest supported level according to gossip; 0 if unknown
+	NotInGossip  bool   // this node's gossip does not list the member as alive
 }

@@ -8,10 +8,19 @@ import (
 	"github.com/triagemq/triagemq/broker/replicated"
 )
 
-// Notice is what a node tells another node about fences. It is sent as JSON.
+// Notice is what a node tells another node about itself and about fences. It is sent as JSON.
 type Notice struct {
 	Own        Record   `json:"own"`                  // about the sender's cluster
 	Supersedes []Record `json:"supersedes,omitempty"` // about the clusters before it
+
+	Name   string `json:"name,omitempty"`   // the sender's --node-id
+	Gossip string `json:"gossip,omitempty"` // the sender's gossip address
+}
+
+// IsFrom reports whether the sender belongs to the cluster, or may replace its member with the
+// given name.
+func (n Notice) IsFrom(cluster, name string) bool {
+	return n.Own.Cluster == cluster || n.Own.Cluster == "" && n.Name == name
 }
 
 // NewNotice returns the notice of a node. join lists the gossip addresses of its cluster.

@@ -71,6 +71,9 @@ type NodeStatus struct {
 	// ClaimedBy and NoRoom are described at replicated.Trouble.
 	ClaimedBy string `json:"claimed_by,omitempty"`
 	NoRoom    string `json:"no_room,omitempty"`
+	// NotInGossip is set if the gossip of the node that was asked does not list this one as alive.
+	// That is normal for a moment after a start, so only a finding reports it, once it has lasted.
+	NotInGossip bool `json:"-"`
 	// ClockAheadMillis is the offset of the node's wall clock from the median of the nodes that
 	// answered. It is only as accurate as the request was fast.
 	ClockAheadMillis int64 `json:"clock_ahead_ms"`

@@ -55,7 +55,7 @@ func (r *statusReporter) status() NodeStatus {
 		ClaimedBy:       trouble.ClaimedBy,
 		NoRoom:          trouble.NoRoom,
 	}
-	s.LeaderContactMillis = r.leaderContactMillis()
+	s.LeaderContactMillis, s.PeerCertificateExpired = r.leaderContactMillis(), trouble.CertificateExpired
 	if r.cfg.HTTPLocal {
 		s.HTTP = ""
 	}

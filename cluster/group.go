@@ -228,6 +228,7 @@ func (g *Group) Trouble() (t replicated.Trouble) {
 		t.NoRoom = r.err.Error()
 	}
 	t.Stalled = g.stallReport().Stalled
+	t.CertificateExpired = g.cfg.Trust.HasExpired(time.Now())
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	t.ClaimedBy, t.Fence = g.claimedBy, g.fence.record.Fence

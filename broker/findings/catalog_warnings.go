@@ -20,6 +20,12 @@ var clusterWarningSection = section{
 				"bug or faulty hardware.",
 		},
 		{
+			code: Code(health.WarnPeerCertificate), harm: harmCluster,
+			meaning: "A node's [peer certificate](../operations/tls.md), or the CA that issued it, has expired. " +
+				"Such a node may be unable to ask the others for their status, so it does not warn that they " +
+				"are unreachable.",
+		},
+		{
 			code: Code(health.WarnClaimed), harm: harmCluster,
 			meaning: "The node created a new cluster with an empty data directory, found that an existing " +
 				"cluster has a member with its name and address, and stopped serving clients. Usually it " +

@@ -88,6 +88,9 @@ type Trouble struct {
 	// NoRoom describes the free and needed disk space if this node has refused the leader's
 	// snapshot for lack of space.
 	NoRoom string
+	// CertificateExpired is set if this node's peer certificate or its CA has expired. The node
+	// keeps its open connections to other nodes, but cannot make new ones.
+	CertificateExpired bool
 	// Stalled names the work on which this node is making no progress (stall.Task.Name).
 	Stalled string
 	// Fence is set while the cluster is fenced. Leadership then reports no leader.

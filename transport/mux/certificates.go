@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
+	"time"
 )
 
 // Certificates holds this node's certificate and the requirements for its peers' certificates.
@@ -16,6 +18,9 @@ type Certificates struct {
 	Authorities *x509.CertPool
 	// Name, if it is not empty, is a DNS name that a peer's certificate must have.
 	Name string
+
+	// validUntil is when Own, or a certificate in its chain, expires. LoadCertificates sets it.
+	validUntil time.Time
 }
 
 // LoadCertificates reads the node's certificate chain, its private key and the trusted CAs from PEM
@@ -37,25 +42,42 @@ func LoadCertificates(certFile, keyFile, authoritiesFile, name string) (*Certifi
 }
 
 // checkOwn verifies this node's certificate as its peers would, so that the node does not start
-// using one that they would reject.
+// using one that they would reject. It also sets validUntil.
 func (c *Certificates) checkOwn() error {
 	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		if err := c.verify(c.Own.Leaf, c.Own.Certificate[1:], use); err != nil {
+		chains, err := c.verify(c.Own.Leaf, c.Own.Certificate[1:], use)
+		if err != nil {
 			return fmt.Errorf("the other nodes would reject this node's certificate: %w", err)
 		}
+		c.validUntil = expiryOf(chains)
 	}
 	return nil
 }
 
-func (c *Certificates) verify(leaf *x509.Certificate, chain [][]byte, use x509.ExtKeyUsage) error {
+// expiryOf returns the time after which each of the chains has an expired certificate.
+func expiryOf(chains [][]*x509.Certificate) (last time.Time) {
+	for _, chain := range chains {
+		first := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+		if first.NotAfter.After(last) {
+			last = first.NotAfter
+		}
+	}
+	return last
+}
+
+// verify returns the chains that lead from a certificate to a trusted CA.
+func (c *Certificates) verify(
+	leaf *x509.Certificate, chain [][]byte, use x509.ExtKeyUsage,
+) ([][]*x509.Certificate, error) {
 	intermediates := x509.NewCertPool()
 	for _, der := range chain {
 		if cert, err := x509.ParseCertificate(der); err == nil {
 			intermediates.AddCert(cert)
 		}
 	}
-	_, err := leaf.Verify(x509.VerifyOptions{Roots: c.Authorities, Intermediates: intermediates, DNSName: c.Name, KeyUsages: []x509.ExtKeyUsage{use}})
-	return err
+	return leaf.Verify(x509.VerifyOptions{
+		Roots: c.Authorities, Intermediates: intermediates, DNSName: c.Name, KeyUsages: []x509.ExtKeyUsage{use},
+	})
 }
 
 // config returns the TLS configuration for one connection. It does not check the peer's address
@@ -75,7 +97,8 @@ func (c *Certificates) config(peerUse x509.ExtKeyUsage) *tls.Config {
 			for _, cert := range s.PeerCertificates[1:] {
 				chain = append(chain, cert.Raw)
 			}
-			return c.verify(s.PeerCertificates[0], chain, peerUse)
+			_, err := c.verify(s.PeerCertificates[0], chain, peerUse)
+			return err
 		},
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 )
 
 // SecretBytesMin is the minimum length of a cluster secret. Anyone who can reach a peer port can
@@ -100,6 +101,13 @@ func (t *Trust) Secrets() [][]byte { return t.keyring().Secrets }
 
 // Certified reports whether every connection starts with mutual TLS.
 func (t *Trust) Certified() bool { return t.keyring().Certificates != nil }
+
+// HasExpired reports whether peers reject this node's certificate at the given time, because it or
+// its CA has expired.
+func (t *Trust) HasExpired(now time.Time) bool {
+	c := t.keyring().Certificates
+	return c != nil && !c.validUntil.IsZero() && now.After(c.validUntil)
+}
 
 // authenticates reports whether peers must present a secret or a certificate.
 func (t *Trust) authenticates() bool { return len(t.Secrets()) > 0 || t.Certified() }

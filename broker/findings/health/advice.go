@@ -31,6 +31,12 @@ var adviceFor = map[WarningCode]advice{
 		impact: "clients may see different queues and messages on different nodes. A node that disagrees with the majority exits; if there is no majority, publishers are blocked",
 		remedy: "keep the data directory and the log of the node that exited, and report the bug. Then start that node with an empty data directory",
 	},
+	WarnPeerCertificate: {
+		impact: "the node keeps its open connections to other nodes, but cannot make new ones. It is cut off " +
+			"as soon as one of them closes, and it cannot restart",
+		remedy: "do not restart any node. Replace the file in --peer-tls-cert on every node whose certificate " +
+			"has expired, and the file in --peer-tls-ca if the CA has. The nodes reload them automatically",
+	},
 	WarnClaimed: {
 		impact: "messages that this node confirmed since it lost its disk exist only in its own data directory. The cluster has all other messages",
 		remedy: "to rejoin the cluster, stop the node, move its data directory aside and start it again. To keep it separate, run triagemq cluster remove on the other cluster and restart this node",

@@ -71,6 +71,8 @@ type NodeStatus struct {
 	// ClaimedBy and NoRoom are described at replicated.Trouble.
 	ClaimedBy string `json:"claimed_by,omitempty"`
 	NoRoom    string `json:"no_room,omitempty"`
+	// PeerCertificateExpired is replicated.Trouble.CertificateExpired.
+	PeerCertificateExpired bool `json:"peer_certificate_expired,omitempty"`
 	// NotInGossip is set if the gossip of the node that was asked does not list this one as alive.
 	// That is normal for a moment after a start, so only a finding reports it, once it has lasted.
 	NotInGossip bool `json:"-"`

@@ -33,6 +33,8 @@ type WarningCode string
 // The warning codes, from the most to the least severe.
 const (
 	WarnDiverged WarningCode = "diverged" // replicas have different states
+	// WarnPeerCertificate means that a node can open no new connections to other nodes.
+	WarnPeerCertificate WarningCode = "peer_certificate_expired"
 	// WarnClaimed means that the node started a new cluster but belongs to another.
 	WarnClaimed       WarningCode = "other_cluster"
 	WarnStarting      WarningCode = "starting"       // the node has no list of members yet
@@ -133,6 +135,11 @@ func (c *ClusterStatus) addClusterWarnings() {
 	if c.Digests == DigestsDifferent {
 		c.warn(WarnDiverged, "", "the replicas have diverged: their states differ at the same log index")
 	}
+	for _, s := range c.Nodes {
+		if s.PeerCertificateExpired {
+			c.warn(WarnPeerCertificate, s.ID, "the peer certificate of %s, or its CA, has expired", s.ID)
+		}
+	}
 	switch {
 	case len(c.Nodes) == 0:
 		c.warn(WarnStarting, "", "node %s does not know the members of its cluster yet: it is starting or waiting for other nodes", c.Asked)
@@ -143,6 +150,7 @@ func (c *ClusterStatus) addClusterWarnings() {
 	case c.isStuckBetweenSites():
 		c.addStuckWarning()
 	case c.isStrandedStandby(): // addStandbyWarnings reports it.
+	case c.Leader != "" && c.Own().PeerCertificateExpired: // The node cannot ask the other voters.
 	case q.Reachable < q.Needed:
 		c.warn(WarnNoQuorum, "", "only %d of %d voters are reachable from %s, but a quorum needs %d", q.Reachable, q.Voters, c.Asked, q.Needed)
 	case c.Leader == "" && !c.Own().IsStandby():
@@ -162,7 +170,7 @@ func (c *ClusterStatus) addNodeWarnings(s *NodeStatus) {
 	switch {
 	case s.IsStandby():
 		c.addStandbyWarnings(s)
-	case s.State == "unreachable" && !c.isStrandedStandby():
+	case s.State == "unreachable" && !c.isStrandedStandby() && !c.Own().PeerCertificateExpired:
 		c.warn(WarnUnreachable, s.ID, "%s is unreachable from %s", s.ID, c.Asked)
 	case len(s.Alarms) > 0:
 		c.warn(WarnAlarm, s.ID, "an alarm on %s is blocking publishers on all nodes: %s", s.ID, s.alarmReason())

@@ -46,6 +46,17 @@ func TestWarnings(t *testing.T) {
 		"single node":                  {func(c *ClusterStatus) { c.Nodes = c.Nodes[:1] }, nil, DigestsEqual, 0},
 		"starting":                     {func(c *ClusterStatus) { c.Nodes, c.Leader = nil, "" }, []WarningCode{WarnStarting}, DigestsNone, 0},
 		"non-voter unreachable":        {func(c *ClusterStatus) { c.Nodes[2].Voter, c.Nodes[2].State = false, "unreachable" }, []WarningCode{WarnNoReserve, WarnUnreachable}, DigestsEqual, 0},
+		"expired peer certificate": {func(c *ClusterStatus) { c.Nodes[1].PeerCertificateExpired = true },
+			[]WarningCode{WarnPeerCertificate}, DigestsEqual, 1},
+		"no answers because of the node's own certificate": {func(c *ClusterStatus) {
+			c.Nodes[0].PeerCertificateExpired, c.Nodes[1].State, c.Nodes[2].State = true, "unreachable", "unreachable"
+		},
+			[]WarningCode{WarnPeerCertificate}, DigestsEqual, 0},
+		"no leader because of the node's own certificate": {func(c *ClusterStatus) {
+			c.Nodes[0].PeerCertificateExpired, c.Nodes[1].State, c.Nodes[2].State = true, "unreachable", "unreachable"
+			c.Leader = ""
+		},
+			[]WarningCode{WarnPeerCertificate, WarnNoQuorum}, DigestsEqual, 0},
 		"minority": {func(c *ClusterStatus) {
 			c.Nodes[1].State, c.Nodes[2].State, c.Leader = "unreachable", "unreachable", ""
 		},

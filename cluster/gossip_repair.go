@@ -8,8 +8,8 @@ import (
 )
 
 // memberlist remembers no members across a restart, and the nodes in --join may have been retired
-// since. Raft does remember each member's peer address. A node therefore asks there for the gossip
-// address of every member that is missing from its gossip.
+// since. Raft stores each member's peer address, so a node dials that address to ask a missing
+// member for its gossip address.
 
 const gossipRepairInterval = 2 * time.Second
 
@@ -27,7 +27,11 @@ func (g *Group) repairGossip() {
 			if !m.NotInGossip {
 				return nil
 			}
-			return g.contactMember(g.ctx, m)
+			err := g.contactMember(g.ctx, m)
+			if err != nil {
+				g.log.Debug("cannot bring a member back into the gossip", "node", m.Name, "error", err)
+			}
+			return err
 		})
 	}
 }
@@ -35,7 +39,11 @@ func (g *Group) repairGossip() {
 // contactMember gossips with the node at a member's peer address. That node may also be the
 // member's replacement, which has its name but has not joined a cluster yet.
 func (g *Group) contactMember(ctx context.Context, m replicated.Member) error {
-	theirs, err := g.exchangeNotices(ctx, m.Peer)
+	addr, err := g.peerAddress(m.Node)
+	if err != nil {
+		return err
+	}
+	theirs, err := g.exchangeNotices(ctx, addr)
 	if err != nil {
 		return err
 	}

@@ -89,7 +89,7 @@ func (g *Group) findLeader() error {
 	defer pause.Stop()
 	for deadline, first := time.Now().Add(quarantineLeaderTimeout), true; g.fetchMemberStatus(false) == ""; first = false {
 		if time.Now().After(deadline) {
-			return errors.New("no leader is reachable, so this node cannot rejoin its cluster; start the other nodes and check that --join names one of them, or, if this node was the only voter, run triagemq recover or restore a backup")
+			return errors.New("no leader is reachable, so this node cannot rejoin its cluster; start the other nodes and check that --join names one of them. If this node was the only voter, run triagemq recover or restore a backup")
 		}
 		if first {
 			g.log.Warn("the data directory is corrupt; waiting for a leader before moving it aside", "join", g.cfg.Join, "seconds", quarantineLeaderTimeout.Seconds())

@@ -21,9 +21,9 @@ var clusterWarningSection = section{
 		},
 		{
 			code: Code(health.WarnPeerCertificate), harm: harmCluster,
-			meaning: "A node's [peer certificate](../operations/tls.md), or the CA that issued it, has expired. " +
-				"Such a node may be unable to ask the others for their status, so it does not warn that they " +
-				"are unreachable.",
+			meaning: "A node's [peer certificate](../operations/tls.md), or the CA that issued it, has expired.",
+			remedy: "A node with an expired certificate does not report the others as unreachable. They may " +
+				"report it as `unreachable` instead of giving this warning.",
 		},
 		{
 			code: Code(health.WarnClaimed), harm: harmCluster,

@@ -12,7 +12,10 @@ import (
 // behind the nodes' version, before that is reported. Both are normal just after a restart.
 const memberGrace = 30 * time.Second
 
-// memberExaminer applies the rules for conditions of the membership that must last.
+const gossipAdvice = "open the gossip port between the nodes in both directions, for TCP and UDP. If any node " +
+	"runs a version before 0.7.0, also check that every node's --join names a running node"
+
+// memberExaminer reports problems of the membership that have lasted for memberGrace.
 type memberExaminer struct {
 	outOfGossip memories[string, time.Time] // by server ID: since when
 	levelDue    time.Time                   // since when all nodes support a higher feature level
@@ -42,7 +45,7 @@ func (e *memberExaminer) checkGossip(r *round, status *broker.ClusterStatus) {
 		r.add(f, func(d *Description) {
 			d.summarize("%s reaches the peer port of %s, but does not see it in the gossip", asked, n.ID)
 			d.Impact = "messages are safe, but new nodes may be unable to join, and the feature level may not rise"
-			d.advise("open the gossip port between the nodes in both directions, for TCP and UDP")
+			d.advise(gossipAdvice)
 		})
 	}
 }
@@ -55,11 +58,11 @@ func hasLasted(since *time.Time, now time.Time) bool {
 	return now.Sub(*since) >= memberGrace
 }
 
-// checkLevel reports a feature level that does not rise, although no node is known to need it. The
-// finding about mixed versions covers the other case.
+// checkLevel reports a feature level that stays below what all nodes support. checkVersions covers
+// a node that is too old.
 func (e *memberExaminer) checkLevel(r *round, status *broker.ClusterStatus) {
 	level, supported := status.FeatureLevel, lowestSupportedLevel(status.Nodes)
-	if level == 0 || supported <= level || status.Leader == "" {
+	if level == 0 || supported <= level || status.Leader == "" || status.Own().PeerCertificateExpired {
 		e.levelDue = time.Time{}
 		return
 	}
@@ -113,9 +116,8 @@ func levelObstacle(status *broker.ClusterStatus) (reason, action string) {
 		return "there is no answer from " + strings.Join(unreachable, ", "),
 			"start the missing nodes, or remove them with triagemq cluster remove"
 	case len(onlyInRaft) > 0:
-		return "the gossip does not include " + strings.Join(onlyInRaft, ", "),
-			"open the gossip port between the nodes in both directions, for TCP and UDP"
+		return "the gossip does not include " + strings.Join(onlyInRaft, ", "), gossipAdvice
 	}
-	return "the leader has not heard from every node which level it supports",
+	return "some nodes have not told the leader which level they support",
 		"run triagemq doctor against the leader, " + status.Leader
 }

@@ -49,7 +49,10 @@ func TestLastingConditionsOfMembers(t *testing.T) {
 		},
 		"a node of an older version": {change: func(s *status) { s.FeatureLevel, s.Nodes[1].Supported = 6, 6 }},
 		"no leader":                  {change: func(s *status) { s.FeatureLevel, s.Leader = 6, "" }},
-		"no state yet":               {change: func(s *status) { s.FeatureLevel = 0 }},
+		"a node that cannot ask the others": {
+			change: func(s *status) { s.FeatureLevel, s.Nodes[0].PeerCertificateExpired = 6, true },
+		},
+		"no state yet": {change: func(s *status) { s.FeatureLevel = 0 }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var e memberExaminer

@@ -98,7 +98,7 @@ func misplacedAliasError(alias, claim string) error {
 			"aliases apply to the claims in group-claims", alias, claim)
 	}
 	return fmt.Errorf("the token has the alias %.200q only as one word of a longer value in the claim %q; "+
-		"name that claim in group-claims, and let the issuer send several groups as an array", alias, claim)
+		"name that claim in group-claims, and configure the issuer to send groups as an array", alias, claim)
 }
 
 // groupsOf returns the values to which aliases apply. A string with spaces may be the name of one
@@ -113,11 +113,11 @@ func (c *Config) groupsOf(claims *claimSet) (groups []string) {
 		}
 		groups = append(groups, claims.names(claim)...)
 		for _, value := range claims.values(claim) {
-			groups = append(groups, c.scopesByAudience(value)...)
-			for _, word := range wordsOf(value) {
-				if c.isScope(word) {
-					groups = append(groups, word)
-				}
+			groups = append(groups, c.withPrefix(stringsOf(c.forAudience(value)))...)
+		}
+		for _, word := range c.scopesIn(claims, claim) {
+			if c.isScope(word) {
+				groups = append(groups, word)
 			}
 		}
 	}
@@ -143,17 +143,21 @@ func (c *Config) claimsWithScopes() []string {
 func (c *Config) scopesIn(claims *claimSet, claim string) (scopes []string) {
 	for _, value := range claims.values(claim) {
 		scopes = append(scopes, wordsOf(value)...)
-		scopes = append(scopes, c.scopesByAudience(value)...)
+		scopes = append(scopes, c.withPrefix(wordsOf(c.forAudience(value)))...)
 	}
 	return scopes
 }
 
-// scopesByAudience returns this broker's scopes if the value of a claim is an object that maps each
-// audience to scopes without a prefix, as in RabbitMQ.
-func (c *Config) scopesByAudience(value any) (scopes []string) {
+// forAudience returns this broker's entry if the value of a claim is an object that maps each
+// audience to scopes without a prefix, as in RabbitMQ. Otherwise, it returns nil.
+func (c *Config) forAudience(value any) any {
 	byAudience, _ := value.(map[string]any)
-	for _, bare := range wordsOf(byAudience[c.Audience]) {
-		scopes = append(scopes, c.scopePrefix()+bare)
+	return byAudience[c.Audience]
+}
+
+func (c *Config) withPrefix(bare []string) (scopes []string) {
+	for _, text := range bare {
+		scopes = append(scopes, c.scopePrefix()+text)
 	}
 	return scopes
 }

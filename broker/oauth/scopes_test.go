@@ -91,6 +91,8 @@ func TestRightsOfAToken(t *testing.T) {
 			outcome{refusal: "only as one word"}},
 		{"a narrowed scope among others", roles, `{"roles": "triagemq.tag:x triagemq.read:*/*"}`,
 			outcome{scopes: "read:shop/* tag:x"}},
+		{"a name by audience that contains an alias", roles, `{"roles": {"triagemq": "former ops staff"}}`,
+			outcome{refusal: "only as one word"}},
 		{"an alias by audience", roles, `{"roles": {"triagemq": "ops"}}`, admin},
 		{"an alias in scope", groups, `{"scope": "openid platform"}`, onlyIn("scope")},
 		{"an alias in a listed scope", `scope-claims = ["scope"]`, `{"scope": "platform"}`, onlyIn("scope")},

@@ -17,8 +17,8 @@ type Notice struct {
 	Gossip string `json:"gossip,omitempty"` // the sender's gossip address
 }
 
-// IsFrom reports whether the sender belongs to the cluster, or may replace its member with the
-// given name.
+// IsFrom reports whether the sender belongs to the cluster, or has no cluster yet and has the
+// given name, as the replacement of a member does.
 func (n Notice) IsFrom(cluster, name string) bool {
 	return n.Own.Cluster == cluster || n.Own.Cluster == "" && n.Name == name
 }

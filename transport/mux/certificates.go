@@ -54,7 +54,7 @@ func (c *Certificates) checkOwn() error {
 	return nil
 }
 
-// expiryOf returns the time after which each of the chains has an expired certificate.
+// expiryOf returns when the last chain expires. A chain expires with its earliest certificate.
 func expiryOf(chains [][]*x509.Certificate) (last time.Time) {
 	for _, chain := range chains {
 		first := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })

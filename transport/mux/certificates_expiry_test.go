@@ -23,6 +23,10 @@ func TestTrustExpiresWithItsCertificate(t *testing.T) {
 	if trust.HasExpired(until) || !trust.HasExpired(later) {
 		t.Errorf("the trust expires at %v, want %v", certificates.validUntil, until)
 	}
+	certificates.validUntil = time.Time{}
+	if trust.HasExpired(later) {
+		t.Error("a certificate whose expiry is unknown counts as expired")
+	}
 	if (*Trust)(nil).HasExpired(later) {
 		t.Error("a node without certificates counts as expired")
 	}

@@ -32,10 +32,11 @@ var adviceFor = map[WarningCode]advice{
 		remedy: "keep the data directory and the log of the node that exited, and report the bug. Then start that node with an empty data directory",
 	},
 	WarnPeerCertificate: {
-		impact: "the node keeps its open connections to other nodes, but cannot make new ones. It is cut off " +
-			"as soon as one of them closes, and it cannot restart",
+		impact: "the node keeps its open connections to other nodes, but cannot make new ones. If a " +
+			"connection closes, the node cannot reopen it. The node also cannot restart",
 		remedy: "do not restart any node. Replace the file in --peer-tls-cert on every node whose certificate " +
-			"has expired, and the file in --peer-tls-ca if the CA has. The nodes reload them automatically",
+			"has expired. If the CA has expired, also replace the file in --peer-tls-ca. The nodes reload both " +
+			"files automatically",
 	},
 	WarnClaimed: {
 		impact: "messages that this node confirmed since it lost its disk exist only in its own data directory. The cluster has all other messages",

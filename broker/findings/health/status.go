@@ -74,7 +74,8 @@ type NodeStatus struct {
 	// PeerCertificateExpired is replicated.Trouble.CertificateExpired.
 	PeerCertificateExpired bool `json:"peer_certificate_expired,omitempty"`
 	// NotInGossip is set if the gossip of the node that was asked does not list this one as alive.
-	// That is normal for a moment after a start, so only a finding reports it, once it has lasted.
+	// That is normal for a moment after a start, so it is not a warning. A finding reports it if
+	// it persists.
 	NotInGossip bool `json:"-"`
 	// ClockAheadMillis is the offset of the node's wall clock from the median of the nodes that
 	// answered. It is only as accurate as the request was fast.

@@ -168,9 +168,10 @@ func (c *ClusterStatus) addClusterWarnings() {
 
 func (c *ClusterStatus) addNodeWarnings(s *NodeStatus) {
 	switch {
+	case s.State == "unreachable" && c.Own().PeerCertificateExpired: // The node cannot ask it.
 	case s.IsStandby():
 		c.addStandbyWarnings(s)
-	case s.State == "unreachable" && !c.isStrandedStandby() && !c.Own().PeerCertificateExpired:
+	case s.State == "unreachable" && !c.isStrandedStandby():
 		c.warn(WarnUnreachable, s.ID, "%s is unreachable from %s", s.ID, c.Asked)
 	case len(s.Alarms) > 0:
 		c.warn(WarnAlarm, s.ID, "an alarm on %s is blocking publishers on all nodes: %s", s.ID, s.alarmReason())

@@ -54,6 +54,9 @@ const (
 const (
 	batchPublishers = 3
 	extraMembersMax = 12
+	// batchPadBytes makes a job's body differ from those of the other workloads, which use the same
+	// IDs. The broker would take an equal message in the queue "dead" for the job's failure.
+	batchPadBytes = 8
 )
 
 func newBatch(env Env) Workload {
@@ -61,6 +64,7 @@ func newBatch(env Env) Workload {
 	w.messageWorkload = &messageWorkload{
 		Env: env, kind: history.KindBatch, identifyRun: describeBatchEnd, awaitsSettlement: true,
 		connLifetime: 4 * time.Second,
+		padBytes:     batchPadBytes,
 		pace:         &workPace{began: time.Now()},
 	}
 	source, dead := w.addDeadLetters(amqp.Table{
@@ -110,7 +114,8 @@ func (w *batchWorkload) publishing(j batchJob) amqp.Publishing {
 		headers["x-after-batch"] = fmt.Sprint(w.prefix, j.id)
 	}
 	return amqp.Publishing{
-		MessageId: strconv.FormatUint(j.id, 10), DeliveryMode: amqp.Persistent, Headers: headers, Body: body(j.id, 0),
+		MessageId: strconv.FormatUint(j.id, 10), DeliveryMode: amqp.Persistent, Headers: headers,
+		Body: body(j.id, w.padBytes),
 	}
 }
 

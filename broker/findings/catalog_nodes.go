@@ -124,14 +124,14 @@ var nodeSection = section{
 			code: NotInGossip, harm: harmRisk, severity: Warning,
 			meaning: "A node answers on its peer port, but has been missing from the gossip for " +
 				inWords(memberGrace) + ". New nodes may then be unable to join.",
-			remedy: "Open the gossip port between the nodes in both directions, for TCP and UDP. If any node " +
-				"runs a version before 0.7.0, also check that every node's `--join` names a running node.",
+			remedy: "Open the gossip port between the nodes in both directions, for TCP and UDP. During an " +
+				"upgrade, also check that every node's `--join` names a running node.",
 		},
 		{
 			code: FeatureLevelLow, harm: harmRisk, severity: Warning,
-			meaning: "For " + inWords(memberGrace) + ", all nodes have supported a higher " +
-				"[feature level](../operations/upgrades.md#feature-levels) than the cluster uses. The finding " +
-				"gives the reason. If you hold the level with `feature_level_max`, this is a note.",
+			meaning: "For " + inWords(memberGrace) + ", all nodes have supported features that the cluster has not " +
+				"[turned on](../operations/upgrades.md#feature-levels). The finding gives the reason. If that is " +
+				"the parameter `feature_level_max`, this is a note.",
 			remedy: "Depending on the reason, delete `feature_level_max`, start or remove a node that is down, or " +
 				"open the gossip port.",
 		},

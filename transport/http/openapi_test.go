@@ -104,6 +104,9 @@ func jsonFields(t reflect.Type, path string) (list []string) {
 		return jsonFields(t.Elem(), path+"[]")
 	case reflect.Struct:
 		for f := range t.Fields() {
+			if f.Tag.Get("json") == "-" {
+				continue
+			}
 			fieldPath := path
 			if !f.Anonymous {
 				fieldPath += "." + strings.Replace(f.Tag.Get("json"), "omitzero", "omitempty", 1)

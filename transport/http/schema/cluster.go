@@ -82,10 +82,10 @@ type NodeStatus struct {
 	// The ID of another cluster that has a member with this node's name and address.
 	ClaimedBy string `json:"claimed_by,omitempty"`
 	// The free and needed disk space, if the node has refused a snapshot for lack of space.
-	NoRoom           string `json:"no_room,omitempty"`
-	ClockAheadMillis int64  `json:"clock_ahead_ms"` // how far its clock is ahead of the others
+	NoRoom string `json:"no_room,omitempty"`
 	// Whether its peer certificate, or the CA that issued it, has expired.
-	PeerCertificateExpired bool `json:"peer_certificate_expired,omitempty"`
+	PeerCertificateExpired bool  `json:"peer_certificate_expired,omitempty"`
+	ClockAheadMillis       int64 `json:"clock_ahead_ms"` // how far its clock is ahead of the others
 	// The time since the leader's last contact with it.
 	LastContactMillis *int64 `json:"last_contact_ms,omitempty"`
 	// Its site, which is `default` if the node names none.

@@ -18,7 +18,10 @@ func cancelMutants() []Mutant {
 		},
 		{
 			Name: "canceled-stays", About: "the cancellation of a waiting job is confirmed, but the job stays",
-			Bug:   []Edit{{"fsm/job_cancel.go", "\tremoveCanceled(s, gen, e, departure{canceledBy: ses.User})\n", ""}},
+			Bug: []Edit{{
+				"fsm/job_cancel.go", "\tremoveCanceled(s, gen, e, departure{canceledBy: user, wasRead: freeWindowIDs(s, gen, &info)})\n",
+				"\tfreeWindowIDs(s, gen, &info)\n",
+			}},
 			Trial: trial,
 		},
 	}

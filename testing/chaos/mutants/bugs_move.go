@@ -43,7 +43,10 @@ func moveMutants() []Mutant {
 		},
 		{
 			Name: "undo-reorders-key", About: "an undo returns a job to the back of its ordered key",
-			Bug:   []Edit{{"fsm/move_message.go", "m.place = &keptPlace{id: id}", "m.place = nil"}},
+			Bug: []Edit{{
+				"fsm/move_message.go", "m.place = &keptPlace{id: id, firstDueMillis: integerField(note, noteFirstDue)}",
+				"m.place = nil",
+			}},
 			Trial: ordered,
 		},
 		{

@@ -91,12 +91,12 @@ func (s *State) settleTags(ch *channel, req *settleRequest) {
 		},
 		{
 			Name: "move-without-ack", About: "one transaction in a thousand publishes without acknowledging",
-			Bug: []Edit{{"fsm/tx.go", `
-			s.settleTags(ch, &req)
+			Bug: []Edit{{"fsm/tx_retry.go", `
+	s.settleTags(ch, req)
 `, `
-			if kind != command.KindAck || s.index%997 != 0 {
-				s.settleTags(ch, &req)
-			}
+	if s.index%997 != 0 {
+		s.settleTags(ch, req)
+	}
 `}},
 			Trial: Trial{Workloads: []string{"move"}, Faults: []string{"kill"}, Length: time.Minute, Checkers: []string{"move"}},
 		},

@@ -51,7 +51,7 @@ func sqsMutants() []Mutant {
 		},
 		{
 			Name: "fifo-retry-duplicates", About: "a FIFO queue ignores the deduplication ID of a send",
-			Bug:   []Edit{{"fsm/publish_send.go", "if into.found.Deduplication {", "if false {"}},
+			Bug:   []Edit{{"fsm/publish_send.go", "if isDeduplicated(s.env.Level, &into.found) {", "if false {"}},
 			Trial: trial("sqs-fifo", "total"),
 		},
 		{

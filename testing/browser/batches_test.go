@@ -66,7 +66,7 @@ func TestBatches(t *testing.T) {
 	p.click("dialog button", "Cancel batch")
 	p.awaitText(".notice", "Canceled 1 member.")
 	p.awaitText(".title .badge", "incomplete")
-	p.awaitText(".lead", "no longer waits for the batch")
+	p.awaitText(".lead", "It was canceled, and the completion job no longer waits for it.")
 
 	send("done", "mail", fields{"x-after-batch": "unsealed"})
 	api(t, n, "POST", "queues/%2F/done/messages/delete?message_id=mail", fields{})

@@ -125,7 +125,8 @@ func continueJob(s *State, plan *publishPlan, from *original, isDeclared bool) b
 	switch b := s.batches.WithSerial(l.batch()); {
 	case isMember && b != nil && b.IsCanceled():
 		s.running.Cancel(vhost, from.delivery, b.CanceledBy)
-	case isCanceled && isDeclared: // Any other copy may be a user's attempt to start the job again.
+	case isCanceled && isDeclared:
+		// This retry is dropped below. Any other copy may be a user's attempt to restart the job.
 	case isMember && !isCanceled:
 		plan.links = takeLinks(s, from.entry, from.state)
 		plan.links.only = from.next

@@ -71,7 +71,8 @@ func (q *queue) defersTTL(level uint32) bool {
 	if q.args.DueHeader == "" || !q.mayBeDelayQueue() {
 		return true
 	}
-	// A guess is not enough, because a work queue looks the same until its first worker starts.
+	// mayBeDelayQueue is also true for a work queue until its first worker starts. Only the queue's
+	// setting or Celery's naming scheme identifies a delay queue here.
 	return q.delayQueueSetting() != true && !strings.HasPrefix(q.name, "celery_delayed_")
 }
 

@@ -165,8 +165,8 @@ func (t *Table) Cancel(b *Batch, user string) {
 }
 
 // CountCanceled records members that were published after the cancellation, and were not stored.
-// The batch must not have ended. They do not keep it from being forgotten, or a name that is used
-// every day would stay canceled forever.
+// The batch must not have ended. Such members do not extend the batch's lifetime, because a name
+// that is used every day would then stay canceled forever.
 func (t *Table) CountCanceled(b *Batch, count int) {
 	b.Canceled += int64(count)
 	t.noteChange(b)

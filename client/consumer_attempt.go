@@ -43,6 +43,11 @@ func (d *Delivery) takeAttemptHeaders() {
 	}
 }
 
+// attemptInQueue is Attempt without the publisher's starting number, to which neither the back-off
+// nor the delivery limit applies. If there is such a number, requeues that were not failures count
+// too, because the client cannot tell them apart.
+func (d *Delivery) attemptInQueue() int { return min(d.Attempt, d.Failures+1) }
+
 // snooze requeues a message. It sends a report first, so that the nack does not count as a failure.
 func (cc *consumeChannel) snooze(d *Delivery, v *dispositionError) {
 	properties := content.Properties{Has: content.HasHeaders, Headers: content.Table{{Name: headerSnoozed, Value: true}}}

@@ -251,12 +251,12 @@ func (cc *consumeChannel) settle(d *Delivery, outcome error) {
 // it still requests that delay explicitly, because the queue may have been recreated without one.
 func (cc *consumeChannel) retry(d *Delivery, v *dispositionError, reason error) {
 	q, declared := cc.client.declaredQueue(cc.queue)
-	queueHasBackoff, pause := declared && q.Retry != (Backoff{}), cc.pool.conf.Retry.delay(d.Attempt)
+	queueHasBackoff, pause := declared && q.Retry != (Backoff{}), cc.pool.conf.Retry.delay(d.attemptInQueue())
 	switch {
 	case v != nil:
 		pause = v.pause
 	case queueHasBackoff && cc.hasNackBecause:
-		pause = q.retryDelay(d.Attempt)
+		pause = q.retryDelay(d.attemptInQueue())
 	case queueHasBackoff:
 		pause = 0
 	}
@@ -283,12 +283,12 @@ func (cc *consumeChannel) logFailure(d *Delivery, pause time.Duration, reason er
 	message := "client: handler failed" // the queue's delivery limit may be unknown
 	switch {
 	case !declared:
-	case limit < 0 || int64(d.Attempt) <= limit:
+	case limit < 0 || int64(d.attemptInQueue()) <= limit:
 		message = "client: handler failed, message will be retried"
 	default:
 		message, pause = "client: handler failed, message exceeded the delivery limit", 0
 	}
-	attributes := []any{"queue", cc.queue, "id", d.ID, "failures", d.Attempt}
+	attributes := []any{"queue", cc.queue, "id", d.ID, "failures", d.attemptInQueue()}
 	if pause > 0 {
 		attributes = append(attributes, "min_pause", pause.Truncate(time.Millisecond))
 	}

@@ -7,14 +7,16 @@ import "testing"
 func TestDialogWaitsForVirtualHosts(t *testing.T) {
 	t.Parallel()
 	p := openSignedIn(t, startNode(t))
-	p.must(p.Run(p.ctx, `{
+	p.must(p.Prepare(p.ctx, `{
 		const fetchFromNode = fetch;
 		const released = new Promise(resolve => (window.release = resolve));
 		window.fetch = async (url, options) => {
 			if (url.startsWith('api/vhosts')) await released;
 			return fetchFromNode(url, options);
 		};
-	}`, nil))
+	}`))
+	// The first page may already have the virtual hosts in its cache.
+	p.awaitReloadBy(func() { p.must(p.Run(p.ctx, "location.reload()", nil)) })
 	p.click("button", "New queue…")
 	p.fill("dialog input[name=name]", "emails")
 	p.check("to disable the button", "document.querySelector('dialog button.primary').ariaDisabled === 'true'")

@@ -217,6 +217,10 @@ chaos-memory: build ## test replay, move, delete and undo under faults; as root,
 	@limit=512; if ((EUID != 0)); then limit=0; echo 'Not root: running without a memory limit, and with 32 MiB of large messages.'; fi; \
 	$(CHAOS_RUN) --workloads triage,bulk --memory-limit $$limit --duration 3m $(CHAOS)
 
+.PHONY: chaos-clocks
+chaos-clocks: build ## test TTLs, retention, delays and schedules while most or all wall clocks are wrong (three minutes)
+	$(CHAOS_RUN) --clocks --faults most-clocks-ahead,most-clocks-back,all-clocks-ahead,all-clocks-back,clock-2099,kill --workloads delay,expire,stream,schedule,sqs --duration 3m $(CHAOS)
+
 .PHONY: chaos-sites
 chaos-sites: build ## test two sites with a delayed link: network, disk and clock faults, planned switches and two promotions (about ten minutes; needs root and iptables)
 	$(CHAOS_RUN) --standby 3 --site-delay 40ms --disks strict --clocks $(CHAOS)

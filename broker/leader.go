@@ -32,6 +32,7 @@ type leaderState struct {
 	node           *Node
 	term           uint64
 	clock          *clock.Virtual
+	stepper        clockStepper
 	stop           context.CancelFunc
 	done           chan struct{}
 	wake           chan struct{} // capacity 1
@@ -71,7 +72,7 @@ func (n *Node) Lead(leadership context.Context, term uint64) {
 		suspectedNodes: make(chan string, suspectedNodesMax),
 	}
 	leader.tasks = leader.newTasks()
-	leader.clock = clock.NewVirtual(n.termStartMillis(ctx))
+	leader.startClock(ctx)
 	if n.isAttached() {
 		leader.firstItems = append(leader.firstItems, leader.lagItem(n.medianWallMillis())...)
 	}
@@ -108,8 +109,12 @@ func (n *Node) Seal(dst []byte, items [][]byte) []byte {
 		items = slices.Concat([][]byte{leader.firstItems}, items)
 		leader.firstItems = nil
 	}
+	millis, step := leader.stamp()
+	if step != nil {
+		items = slices.Concat([][]byte{step}, items)
+	}
 	before := len(dst)
-	dst = command.AppendEntry(dst, leader.clock.NowMillis(), items)
+	dst = command.AppendEntry(dst, millis, items)
 	if leader.changes.recordEntry(items, len(dst)-before) {
 		notify.Signal(leader.wake)
 	}

@@ -14,7 +14,7 @@ import (
 // The leader maintains the virtual clock, which timestamps log entries and drives the state
 // machine's timers. The leader continues from its predecessor's time and steers the clock toward
 // the voters' wall clocks. It records the lag, which is how far the virtual clock is still behind
-// them, in the log for its successors.
+// them, in the log for its successors. leader_clock_step.go handles wall clocks that are far off.
 
 const (
 	// lagChangeMin is the smallest change in the virtual clock's lag that is worth a log item.
@@ -24,38 +24,43 @@ const (
 	clockTransferInterval = time.Hour
 )
 
-// termStartMillis returns the virtual time at which a term begins, which is never before the
-// state's time. It continues the previous leader's clock if there is an estimate of it. Otherwise
-// it uses the median of the voters' wall clocks minus the lag in the log.
-//
-// A small offset from the wall clocks is slewed away later. A large one means that the machines,
-// and their monotonic clocks, were suspended, so the term starts at the wall clock time.
+// startClock starts the virtual clock of a term. If no node has a reading of the previous leader's
+// clock, then the whole cluster was down, and only the wall clocks can tell for how long.
+func (l *leaderState) startClock(ctx context.Context) {
+	state := l.node.stateClock()
+	startMillis, isContinued := l.node.termStartMillis(ctx, state)
+	l.clock = clock.NewVirtual(max(startMillis, state.NowMillis))
+	l.stepper.count, l.stepper.agreedIndex = state.Steps, l.node.applied.get()
+	if !isContinued && startMillis-state.NowMillis >= clock.FarOff.Milliseconds() {
+		l.pauseTimers(state.NowMillis, startMillis)
+	}
+}
+
+// termStartMillis returns the virtual time at which a term begins. It continues the previous
+// leader's clock if there is an estimate of it. Otherwise it uses the median of the voters' wall
+// clocks minus the lag in the log.
 //
 // A new leader usually has the clocks from its predecessor's beacons. After a restart it fetches
 // them.
-func (n *Node) termStartMillis(ctx context.Context) int64 {
-	state := n.stateMillis()
+func (n *Node) termStartMillis(ctx context.Context, state fsm.ClockView) (millis int64, isContinued bool) {
 	lag, _ := n.replica.clockLag()
 	attached := time.NewTimer(clockFetchTimeout)
 	defer attached.Stop()
 	select {
 	case <-n.attached:
 	case <-attached.C:
-		return max(state, n.cfg.Clock.Now().UnixMilli()-int64(lag.Millis))
+		return n.cfg.Clock.Now().UnixMilli() - int64(lag.Millis), false
 	}
+	isCurrent := func(r clock.Reading) bool { return r.Term >= max(lag.Term, 1) && r.Steps == state.Steps }
 	voters := n.voters()
-	if len(n.voterWallMillis(voters)) <= len(voters)/2 || n.clockEstimate.Now(0).Term == 0 {
+	if len(n.voterWallMillis(voters)) <= len(voters)/2 || !isCurrent(n.clockEstimate.Now(0)) {
 		n.fetchClocks(ctx, voters)
 	}
 	wall := n.medianWallMillis()
-	switch estimate := n.clockEstimate.Now(wall); {
-	case estimate.Term < max(lag.Term, 1): // no estimate, or it predates the logged lag
-		return max(state, wall-int64(lag.Millis))
-	case clock.IsFarOff(estimate.Millis, n.voterWallMillis(voters)):
-		return max(state, wall)
-	default:
-		return max(state, estimate.Millis)
+	if estimate := n.clockEstimate.Now(wall); isCurrent(estimate) {
+		return estimate.Millis, true
 	}
+	return wall - int64(lag.Millis), false
 }
 
 // lagItem returns an item that records how far the virtual clock is behind wallMillis, or nil if
@@ -80,8 +85,17 @@ func (n *Node) stateMillis() (millis int64) {
 	return millis
 }
 
-func (l *leaderState) clockReading() clock.Reading {
-	return clock.Reading{Term: l.term, Millis: l.clock.NowMillis()}
+func (n *Node) stateClock() (view fsm.ClockView) {
+	n.replica.view(func(s *fsm.State) { view = s.Clock() })
+	return view
+}
+
+// clockReading returns the virtual time, or the zero Reading if this node has no estimate of it.
+func (n *Node) clockReading() clock.Reading {
+	if leader := n.leader.Load(); leader != nil {
+		return leader.clockReading()
+	}
+	return n.clockEstimate.Now(n.medianWallMillis())
 }
 
 // ClusterTime returns the time that the leader's clock follows. Unlike the time of the state, it
@@ -134,9 +148,9 @@ func (n *Node) fetchClocks(ctx context.Context, voters []string) {
 	calls.Wait()
 }
 
-// steerClock slews the virtual clock toward the median of the voters' wall clocks. It also
-// transfers leadership if this node's wall clock is far from the median. The state would be
-// unaffected by such a clock, but log timestamps and certificate checks would be wrong.
+// steerClock keeps the virtual clock near the median of the voters' wall clocks. It also transfers
+// leadership if this node's wall clock is far from both. The state would be unaffected by such a
+// clock, but log timestamps and certificate checks would be wrong.
 func (l *leaderState) steerClock() {
 	n := l.node
 	voters := n.voters()
@@ -145,13 +159,15 @@ func (l *leaderState) steerClock() {
 		return
 	}
 	medianMillis := clock.Median(known)
-	off := n.cfg.Clock.Now().UnixMilli() - medianMillis
-	l.clock.Steer(medianMillis)
+	hasMajority := len(known) > len(voters)/2
+	l.followWallClocks(medianMillis, hasMajority && clock.IsFarOff(l.clock.NowMillis(), known))
 	if item := l.lagItem(medianMillis); item != nil {
 		l.propose(item, "clock lag")
 	}
-	if len(known) > len(voters)/2 && max(off, -off) > clock.FarOff.Milliseconds() && len(voters) > 1 && n.allowClockTransfer() {
-		n.logger.Warn("transferring leadership because this node's clock differs from the other nodes' clocks", "off_millis", off)
+	own := n.cfg.Clock.Now().UnixMilli()
+	isOwnWrong := clock.IsFarOff(own, []int64{medianMillis}) && clock.IsFarOff(own, []int64{l.clock.NowMillis()})
+	if hasMajority && isOwnWrong && len(voters) > 1 && n.allowClockTransfer() {
+		n.logger.Warn("transferring leadership because this node's clock differs from the other nodes' clocks", "off_millis", own-medianMillis)
 		// The transfer continues by itself once it has begun. Follow then cancels l.ctx and waits
 		// for this goroutine.
 		if err := n.log.TransferLeadership(l.ctx); err != nil && l.ctx.Err() == nil {

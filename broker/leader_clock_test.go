@@ -10,7 +10,15 @@ import (
 )
 
 // offsetClock is the machine's wall clock plus an offset that a test can change.
-type offsetClock struct{ offset atomic.Int64 }
+type offsetClock struct{ offset, suspended atomic.Int64 }
+
+func (c *offsetClock) Suspended() time.Duration { return time.Duration(c.suspended.Load()) }
+
+// suspend acts like a machine that has slept, which its monotonic clock does not count.
+func (c *offsetClock) suspend(d time.Duration) {
+	c.offset.Add(int64(d))
+	c.suspended.Add(int64(d))
+}
 
 func (c *offsetClock) Now() time.Time { return time.Now().Add(time.Duration(c.offset.Load())) }
 
@@ -147,7 +155,7 @@ func TestClockContinuesUnderNextLeader(t *testing.T) {
 			t.Errorf("after a restart of all nodes, the virtual clock starts %v behind the wall clocks, want 5 s", behind)
 		}
 		for i := range clocks {
-			clocks[i].jump(time.Hour)
+			clocks[i].suspend(time.Hour)
 		}
 		time.Sleep(3 * time.Second)
 		if behind := lead(0); behind > time.Second {

@@ -37,7 +37,8 @@ func (l *leaderState) scheduleLoop(<-chan struct{}) {
 		second := l.clock.NowMillis() / 1000
 		s.fireDue()
 		s.replan()
-		timer := time.NewTimer(time.Duration((second+1)*1000-l.clock.NowMillis()) * time.Millisecond)
+		waitMillis := min((second+1)*1000-l.clock.NowMillis(), 1000) // The clock may have gone back.
+		timer := time.NewTimer(time.Duration(waitMillis) * time.Millisecond)
 		select {
 		case <-timer.C:
 		case <-l.ctx.Done():

@@ -20,7 +20,9 @@ const replanIntervalMillis = 60_000
 // replan moves the stored runs that are too late, unless it has checked them recently.
 func (s *scheduler) replan() {
 	nowMillis := s.clock.NowMillis()
-	if nowMillis < s.replanDueMillis || s.node.FeatureLevel() < feature.Level5 {
+	waitMillis := s.replanDueMillis - nowMillis // above the interval if the clock has gone back
+	isRecent := waitMillis > 0 && waitMillis <= replanIntervalMillis
+	if isRecent || s.node.FeatureLevel() < feature.Level5 {
 		return
 	}
 	s.replanDueMillis = nowMillis + replanIntervalMillis

@@ -84,6 +84,7 @@ type Node struct {
 	// These fields hold this node's view of the rest of the cluster.
 	wallClocks    clock.Peers
 	clockEstimate clock.Estimate
+	suspensions   clock.Suspensions
 	digestReports digestReports
 	watchdog      watchdog
 	epoch         clusterEpoch
@@ -165,7 +166,7 @@ func New(cfg Config) (*Node, error) {
 		cfg: &n.cfg, started: n.started, link: &n.attachment, ready: n.Ready,
 		replica: n.replica, applied: &n.applied, alarms: n.alarms, monitor: n.monitor,
 		scrubber: n.scrubber, counters: &n.stats.counters, replies: n.replies, losses: &n.losses,
-		logLoad: n.stats.log,
+		logLoad: n.stats.log, clock: n.clockStatus,
 	}
 	n.updateFromState()
 	return n, nil
@@ -325,7 +326,7 @@ func (n *Node) ClusterMillis() (millis int64) {
 	if !n.isAttached() {
 		return millis
 	}
-	return max(millis, n.clockEstimate.Now(n.medianWallMillis()).Millis)
+	return max(millis, n.clockReading().Millis)
 }
 
 // JobFinder returns the search for jobs in this node's replica.

@@ -44,6 +44,7 @@ func (n *Node) Beacon() []byte {
 	wall := n.cfg.Clock.Now().UnixMilli()
 	b := beacon{WallMillis: wall, NodeReport: n.alarms.NodeReport(), Epoch: n.epoch.report()}
 	b.Waiting = n.stats.log.isWaiting()
+	n.recentSuspension() // A follower needs it if it wins the election after a suspension.
 	n.replica.view(func(s *fsm.State) {
 		index, hash := s.Marked()
 		if b.MarkIndex = index; index > 0 {

@@ -26,6 +26,8 @@ type statusReply struct {
 	HeardMillis map[string]int64 `json:"heard_ms,omitempty"`
 	// Lags holds the lag of each standby. Only the leader sets it.
 	Lags map[string]StandbyLag `json:"lags,omitempty"`
+	// Clock describes the cluster's clock. Only the leader sets it.
+	Clock ClockStatus `json:"clock,omitzero"`
 }
 
 // status returns the parts of this node's NodeStatus that it can determine alone.
@@ -88,7 +90,7 @@ func (r *statusReporter) statusReply() statusReply {
 	if reply.State != "leader" {
 		return reply
 	}
-	reply.Lags = r.standbyLags()
+	reply.Lags, reply.Clock = r.standbyLags(), r.clock()
 	reply.HeardMillis = map[string]int64{}
 	for _, m := range r.link.log.Members() {
 		if at := r.link.log.LastHeard(m.Node); !at.IsZero() {
@@ -174,6 +176,7 @@ func addNodes(c *ClusterStatus, replies []statusReply, leader string) {
 			walls = append(walls, r.WallMillis)
 		}
 	}
+	c.Clock = leaderReply.Clock
 	for _, r := range replies {
 		s := r.NodeStatus
 		if s.State != "unreachable" && leaderReply.AppliedIndex > s.AppliedIndex {

@@ -59,6 +59,8 @@ const (
 	NoticeSwitchUndone     = health.NoticeSwitchUndone
 	NoticeSiteFlag         = health.NoticeSiteFlag
 	NoticeStandbyLevel     = health.NoticeStandbyLevel
+	WarnClusterClock       = health.WarnClusterClock
+	NoticeTimersPaused     = health.NoticeTimersPaused
 	NoticeSnapshots        = health.NoticeSnapshots
 	NoticeNoStandby        = health.NoticeNoStandby
 )

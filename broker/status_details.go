@@ -31,6 +31,7 @@ type NodeDetails struct {
 	Voter           bool
 	Voters          int    // voters in the cluster; 0 unless this node is the leader
 	VotersReachable int    // voters with recent contact, including this node
+	ClockAhead      int64  // ClockStatus.AheadMillis; 0 unless this node is the leader
 	Ready           bool   // the node serves clients
 	Term            uint64 // the node's current Raft term
 	Committed       uint64 // the node's commit index
@@ -131,6 +132,7 @@ func (r *statusReporter) details() NodeDetails {
 	if leadership.Self {
 		d.Lags = r.standbyLagsByName()
 		d.Voters, d.VotersReachable = r.countVoters()
+		d.ClockAhead = r.clock().AheadMillis
 	}
 	if r.cfg.Certificates != nil {
 		d.Certificates = r.cfg.Certificates()

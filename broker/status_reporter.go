@@ -16,6 +16,7 @@ type statusReporter struct {
 	started time.Time
 	link    *attachment
 	ready   func() error // see Node.Ready
+	clock   func() ClockStatus
 
 	replica  *replica
 	applied  *appliedIndex

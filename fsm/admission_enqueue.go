@@ -159,6 +159,9 @@ func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFi
 			gen.messages.SetNote(e, store.FirstDue, min(a.place.firstDueMillis, s.env.NowMillis))
 		}
 	}
+	if a.dueTimes.isRelative && delayMillis > 0 && s.env.Level >= feature.ClockSteps {
+		gen.messages.SetNote(e, store.RelativeDue, 1)
+	}
 	if l != 0 {
 		gen.messages.SetLink(e, store.Link(l))
 	}

@@ -79,6 +79,8 @@ func (s *State) applyItem(it *command.Item) {
 		s.setLayout(*it.Layout)
 	case command.ItemSeed:
 		s.setSeed(it.Seed)
+	case command.ItemClockStep:
+		s.stepClock(it.Step)
 	}
 	s.dispatchScheduled()
 	s.processDueMessages()

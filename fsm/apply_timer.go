@@ -19,6 +19,7 @@ func (s *State) NextDeadline() (millis int64, ok bool) {
 		}
 	}
 	millis, ok = s.store.NextDue()
+	millis = s.env.PausedUntil(millis)
 	if earliest, armed := s.env.Timers.Earliest(); armed && (!ok || earliest < millis) {
 		millis, ok = earliest, true
 	}

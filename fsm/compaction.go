@@ -90,7 +90,7 @@ func (s *State) beginPass(p *partition, end uint64) *refusal {
 	if r := s.checkCleanable(p, end); r != nil {
 		return r
 	}
-	expiredMillis := s.env.NowMillis - p.settings().Topic.Compaction.DeleteRetentionMillis
+	expiredMillis := s.env.ExpiryMillis() - p.settings().Topic.Compaction.DeleteRetentionMillis
 	p.log.BeginPass(end, s.env.NowMillis, expiredMillis)
 	s.streamChanged(p)
 	return nil

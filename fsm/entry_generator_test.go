@@ -36,6 +36,7 @@ type entryGenerator struct {
 	usesPressure bool // the history has quotas and alarms from level 5 on
 	usesJobs     bool // the history has reports and job records from level 5 on
 	usesBatches  bool // the history has batches and debounced jobs from level 6 on
+	stepsClock   bool // the history has steps of the clock from level 7 on
 	levelMin     int  // the first entry sets this feature level
 	levelMax     int  // later entries may raise it up to this one
 }
@@ -223,6 +224,9 @@ func (g *entryGenerator) entry() (entry []byte, text string) {
 	}
 	var items [][]byte
 	var texts []string
+	if g.stepsClock && g.chance("the clock steps", 12) {
+		return g.clockStep()
+	}
 	if due, ok := g.state.NextDeadline(); ok && due <= g.nowMillis && (g.chance("the leader ticks", 40) || g.followsIsolation()) {
 		items, texts = append(items, command.AppendTick(nil)), append(texts, "tick")
 	}

@@ -486,7 +486,7 @@ func (k *checker) checkMoves() {
 // checkDeadlines verifies that nothing is overdue, and that objects have the deadlines that they
 // need.
 func (k *checker) checkDeadlines() {
-	if millis, ok := k.s.store.NextDue(); ok && millis <= k.s.env.NowMillis && k.s.env.Budget > 0 {
+	if millis, ok := k.s.store.NextDue(); ok && k.s.env.PausedUntil(millis) <= k.s.env.NowMillis && k.s.env.Budget > 0 {
 		k.Failf("a message was due at %d and is unprocessed at %d, although the entry had budget left", millis, k.s.env.NowMillis)
 	}
 	for _, ses := range k.all.sessions {
@@ -499,7 +499,8 @@ func (k *checker) checkDeadlines() {
 			k.Failf("queue %d has a retention period and ready messages, but no deadline", q.serial)
 		}
 		isUnused := len(q.consumers) == 0 && !q.vhost.isLocked()
-		if q.args.Expires >= 0 && isUnused && (q.DeadlineMillis == 0 || q.DeadlineMillis > max(q.expiresMillis(), 1)) {
+		latestMillis := max(q.expiresMillis(), k.s.env.Pause.UntilMillis, 1)
+		if q.args.Expires >= 0 && isUnused && (q.DeadlineMillis == 0 || q.DeadlineMillis > latestMillis) {
 			k.Failf("queue %d expires at %d and has the deadline %d", q.serial, q.expiresMillis(), q.DeadlineMillis)
 		}
 	}

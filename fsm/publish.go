@@ -139,7 +139,7 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 // describe fills in what State.admit needs to know about a routed publish.
 func (plan *publishPlan) describe(cause arrivalCause, v *vhost, c *command.Publish) {
 	plan.cause, plan.vhost, plan.published = cause, v, true
-	plan.dueTimes = arrivalDue{applies: true, ownMillis: plan.due.millis}
+	plan.dueTimes = arrivalDue{applies: true, ownMillis: plan.due.millis, isRelative: plan.due.relative}
 	plan.content = store.Content{Exchange: c.Exchange, RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
 	if !plan.deduplicated {
 		return

@@ -120,8 +120,9 @@ func withRunAt(properties []byte, millis int64) []byte {
 
 // arrivalDue is the due time of an arrival. The zero value ignores the message's headers.
 type arrivalDue struct {
-	applies   bool
-	ownMillis int64 // from x-run-in and x-run-at
+	applies    bool
+	ownMillis  int64 // from x-run-in and x-run-at
+	isRelative bool  // the publisher sent x-run-in
 
 	// These fields cache the name and the time of the last due-from header that was read, because
 	// a message's queues usually share one policy.

@@ -50,6 +50,9 @@ func (s *State) expiryMillis(queueTTL int64, opts *enqueueOptions) int64 {
 // processDueMessages processes expired messages and ended delays in order of time, until the
 // entry's budget is spent.
 func (s *State) processDueMessages() {
+	if s.areMessagesPaused() {
+		return
+	}
 	for ; s.env.Budget > 0; s.env.Budget-- {
 		e, what, ok := s.store.Due(s.env.NowMillis)
 		if !ok {
@@ -155,8 +158,8 @@ func (q *queue) onDeadline(s *State) {
 	switch {
 	case q.args.Expires < 0 || len(q.consumers) > 0:
 	case q.vhost.isLocked(): // Unlocking starts a new period.
-	case q.expiresMillis() > s.env.NowMillis:
-		s.env.Arm(q, q.expiresMillis())
+	case q.expiresMillis() > s.env.ExpiryMillis():
+		s.env.ArmExpiry(q, q.expiresMillis())
 	case s.env.Level >= feature.LimitsFromDueTime && q.scheduled() > 0:
 		s.keepForScheduledJobs(q)
 	case s.diverged: // The cluster may have replaced the queue with one that does not expire.

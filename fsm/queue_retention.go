@@ -50,8 +50,8 @@ func (s *State) expireOldest(q *queue, find oldestFinder) {
 		if s.diverged { // an offline recovery must not dead-letter a message that may be corrupt
 			dueMillis = max(dueMillis, kernel.AddMillis(s.env.NowMillis, 1))
 		}
-		if dueMillis > s.env.NowMillis || s.env.Budget <= 0 {
-			s.env.Arm(q, dueMillis)
+		if dueMillis > s.env.ExpiryMillis() || s.env.Budget <= 0 {
+			s.env.ArmExpiry(q, dueMillis)
 			return
 		}
 		s.chargeDeadLetter(q)

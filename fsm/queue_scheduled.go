@@ -81,6 +81,7 @@ func (s *State) startLimits(gen *generation, e store.Entry, info *store.Info) {
 	q := gen.queue
 	startMillis := max(s.env.NowMillis, s.store.Note(e, store.FirstDue)) // see keyOpensMillis
 	gen.messages.SetNote(e, store.FirstDue, startMillis)
+	gen.messages.SetNote(e, store.RelativeDue, 0)
 	s.markUsed(q)
 	if q.args.MessageTTL == noTTL || !q.defersTTL(s.env.Level) {
 		return

@@ -13,6 +13,7 @@ const (
 	fieldHeadLayout
 	fieldHeadSeed
 	fieldHeadDeletedTopics
+	fieldHeadClockSteps
 )
 
 // These are the fields of the other objects.
@@ -63,7 +64,8 @@ func (s *State) encodeHeadFields(dst []byte, orphans []*generation) []byte {
 	dst = record.PutUintField(dst, fieldHeadForgottenProducer, s.forgottenProducer)
 	dst = record.PutField(dst, fieldHeadLayout, encodeLayout(s.layout))
 	dst = record.PutField(dst, fieldHeadSeed, s.seed.encode())
-	return record.PutField(dst, fieldHeadDeletedTopics, encodeDeletedTopics(s.deletedTopics))
+	dst = record.PutField(dst, fieldHeadDeletedTopics, encodeDeletedTopics(s.deletedTopics))
+	return record.PutField(dst, fieldHeadClockSteps, s.encodeClockSteps())
 }
 
 func (r *restorer) headFields() {
@@ -77,4 +79,5 @@ func (r *restorer) headFields() {
 	r.Field(fieldHeadLayout, r.layout)
 	r.Field(fieldHeadSeed, r.seed)
 	r.Field(fieldHeadDeletedTopics, r.deletedTopics)
+	r.Field(fieldHeadClockSteps, r.clockSteps)
 }

@@ -59,6 +59,7 @@ type State struct {
 	// These scalars are replicated.
 	applied       uint64
 	clockLag      command.ClockLag
+	clockSteps    clockSteps
 	lastDelivery  uint64
 	level5Index   uint64 // the log entry that raised the feature level to 5, or 0
 	resources     command.Resources

@@ -77,6 +77,24 @@ func (x timeIndex) latestTimeOf(index uint64, ageMillis int64) int64 {
 	return kernel.AddMillis(x[i].millis, errorMillis)
 }
 
+// postponeAfter adds a duration to the times of the entries after a log index.
+func (x timeIndex) postponeAfter(index uint64, byMillis int64) {
+	for i := range x {
+		if x[i].index > index {
+			x[i].millis = kernel.AddMillis(x[i].millis, byMillis)
+		}
+	}
+}
+
+// setBack gives all entries that are later than a time that time.
+func (x *timeIndex) setBack(millis int64) {
+	first := slices.IndexFunc(*x, func(m timeSample) bool { return m.millis >= millis })
+	if first >= 0 {
+		(*x)[first].millis = millis
+		*x = (*x)[:first+1]
+	}
+}
+
 // sampleOf returns the position of the last sample at or before a log index, or else 0.
 func (x timeIndex) sampleOf(index uint64) int {
 	if index >= x[len(x)-1].index {

@@ -167,7 +167,7 @@ func (s *State) appendToStream(p *partition, c *store.Content, flags messageFlag
 func (s *State) writeToStream(p *partition, m *stream.Message) {
 	s.env.Work += workPerStreamKiB * (len(m.Properties) + len(m.Body)) >> 10
 	before := p.log.View().Bytes
-	p.log.Append(&s.streams.writer, m, s.env.NowMillis, p.settings().Retention)
+	p.log.Append(&s.streams.writer, m, s.appendMillis(p), p.settings().Retention)
 	s.afterWrite(p, before)
 }
 
@@ -183,11 +183,11 @@ func (s *State) afterWrite(p *partition, beforeBytes int64) {
 // trimStream applies a stream's retention, and sets the deadline for its oldest segment.
 func (s *State) trimStream(p *partition) {
 	log, retention := &p.log, p.settings().Retention
-	if dropped := log.Trim(s.env.NowMillis, retention); dropped > 0 {
+	if dropped := log.Trim(s.env.ExpiryMillis(), retention); dropped > 0 {
 		s.afterTrim(p, dropped)
 	}
 	if dueMillis, ok := retention.Due(log.View()); ok {
-		s.env.Arm(p.queue, dueMillis)
+		s.env.ArmExpiry(p.queue, dueMillis)
 	}
 }
 

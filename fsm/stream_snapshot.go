@@ -196,13 +196,13 @@ func (k *checker) checkStream(q *queue) {
 	if err := q.stream.log.Check(); err != nil {
 		k.Failf("stream %d: %v", q.serial, err)
 	}
-	if q.stream.log.View().LastMillis() > k.s.env.NowMillis {
+	if q.stream.log.View().LastMillis() > k.s.env.NowMillis && k.s.clockSteps.count == 0 {
 		k.Failf("stream %d has a message from the future", q.serial)
 	}
 	if q.ready()+q.unacked()+q.delayed() > 0 || q.waiting.first != nil || q.scheduler != nil {
 		k.Failf("stream %d is used as a queue", q.serial)
 	}
-	if dueMillis, ok := q.args.Stream.Due(q.stream.log.View()); ok && (q.DeadlineMillis == 0 || q.DeadlineMillis > dueMillis) {
+	if dueMillis, ok := q.args.Stream.Due(q.stream.log.View()); ok && (q.DeadlineMillis == 0 || q.DeadlineMillis > max(dueMillis, k.s.env.Pause.UntilMillis)) {
 		k.Failf("stream %d has no deadline for its oldest segment", q.serial)
 	}
 	if !q.stream.offsetsValid() {

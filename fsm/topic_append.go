@@ -163,7 +163,7 @@ func (s *State) writeBatch(p *partition, b *stream.Batch) {
 	s.env.Work += workPerStreamKiB * len(b.Data) >> 10
 	t, before := p.topic(), p.log.View().Bytes
 	s.count(&t.queue.counters, t.queue.serial, PublishCount, int(b.Count))
-	p.log.AppendBatch(&s.streams.writer, b, s.env.NowMillis, p.settings().Retention)
+	p.log.AppendBatch(&s.streams.writer, b, s.appendMillis(p), p.settings().Retention)
 	s.afterWrite(p, before)
 }
 

@@ -110,7 +110,7 @@ func (h *host) AppendMarker(p transaction.Partition, m stream.Marker) {
 // writeMarker appends a marker to a partition's segments, and applies its retention.
 func (s *State) writeMarker(p *partition, m *stream.Marker) {
 	before := p.log.View().Bytes
-	p.log.AppendMarker(&s.streams.writer, *m, s.env.NowMillis, p.settings().Retention)
+	p.log.AppendMarker(&s.streams.writer, *m, s.appendMillis(p), p.settings().Retention)
 	s.afterWrite(p, before)
 }
 

@@ -84,6 +84,11 @@ var clusterWarningSection = section{
 			meaning: "A node's clock is off by more than " + inWords(health.ClockWarningOffset) + ".",
 		},
 		{
+			code: Code(health.WarnClusterClock), harm: harmRisk,
+			meaning: "The [cluster's clock](../operations/clock.md) differs from the nodes' clocks by " +
+				inWords(health.ClusterClockOffset) + " or more.",
+		},
+		{
 			code: Code(health.WarnName), harm: harmCluster,
 			meaning: "A node rejoined with an empty data directory, and the old member with its name has " +
 				"not been removed yet.",
@@ -153,6 +158,10 @@ var noticeSection = section{
 			code: Code(health.NoticeSnapshots), harm: harmRisk,
 			meaning: "A standby has needed at least " + strconv.Itoa(health.SnapshotsNotice) + " snapshots in the " +
 				"last hour.",
+		},
+		{
+			code: Code(health.NoticeTimersPaused), harm: harmRisk,
+			meaning: "All nodes were down, and [overdue timers are paused](../operations/clock.md#after-all-nodes-were-down).",
 		},
 		{
 			code: Code(health.NoticeNoStandby), harm: harmCluster,

@@ -74,9 +74,9 @@ func WarningSeverity(code broker.WarningCode) Severity {
 	case broker.WarnStarting, broker.WarnNoReserve, broker.WarnBehind, broker.WarnClock, broker.WarnName,
 		broker.WarnStandbyNoContact, broker.WarnStandbyUnreachable, broker.WarnStandbyLag, broker.WarnStandbyAlarm,
 		broker.WarnVotesDivided, broker.NoticeSwitchUndone, broker.NoticeSiteFlag, broker.NoticeStandbyLevel,
-		broker.NoticeSnapshots, broker.WarnSiteMismatch:
+		broker.NoticeSnapshots, broker.WarnSiteMismatch, broker.WarnClusterClock:
 		return Warning
-	case broker.NoticeSwitching:
+	case broker.NoticeSwitching, broker.NoticeTimersPaused:
 		return Info
 	}
 	return Critical

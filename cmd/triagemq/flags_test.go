@@ -125,6 +125,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"cluster transfer-leader": with(nil),
 		"cluster remove n1":       with(nil),
 		"cluster leave":           with(map[string]string{"timeout": "-1s"}),
+		"cluster set-clock":       with(map[string]string{"timeout": "-1s"}),
 		"cluster set --voters 3":  with(map[string]string{"voters": "4"}),
 		"cluster rename-site a b": with(nil),
 		"standby status":          with(nil),

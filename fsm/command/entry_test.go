@@ -49,6 +49,7 @@ func itemsOfAllLevels() [][]byte {
 	return append(encoded,
 		AppendClockLag(nil, ClockLag{Term: 2, Millis: 30}), AppendResources(nil, Resources{DiskAlarm: true}),
 		AppendLayout(nil, Layout{Version: 1, Standbys: []string{"n4"}, Draining: true}), AppendSeed(nil, Seed{1}),
+		AppendClockStep(nil, ClockStep{Number: 1, Kind: StepBack, ToMillis: 2}),
 	)
 }
 
@@ -119,7 +120,7 @@ func TestItemRoundTrip(t *testing.T) {
 
 // drawItem generates a random item and returns it both encoded and decoded.
 func drawItem(t *rapid.T) ([]byte, Item) {
-	it := Item{Kind: ItemKind(rapid.IntRange(int(ItemBatch), int(ItemSeed)).Draw(t, "kind"))}
+	it := Item{Kind: ItemKind(rapid.IntRange(int(ItemBatch), int(ItemClockStep)).Draw(t, "kind"))}
 	switch it.Kind {
 	case ItemBatch:
 		it.Origin = drawOrigin(t)
@@ -152,6 +153,12 @@ func drawItem(t *rapid.T) ([]byte, Item) {
 		it.Layout.Record = append([]byte{}, rapid.SliceOfN(rapid.Byte(), 0, 8).Draw(t, "record")...)
 	case ItemSeed:
 		it.Seed = (*Seed)(rapid.SliceOfN(rapid.Byte(), 32, 32).Draw(t, "seed"))
+	case ItemClockStep:
+		it.Step = &ClockStep{
+			Number: rapid.Uint64Min(1).Draw(t, "number"), ToMillis: rapid.Int64Min(1).Draw(t, "to"),
+			Kind:        rapid.SampledFrom([]ClockStepKind{StepForward, StepAndPause, StepBack}).Draw(t, "step"),
+			PauseMillis: rapid.Uint32().Draw(t, "pause"), LateIndex: rapid.Uint64().Draw(t, "late"),
+		}
 	case ItemFeatureLevel:
 		it.Level = rapid.Uint32Max(feature.LevelMax).Draw(t, "level")
 	}
@@ -181,6 +188,8 @@ func appendItem(dst []byte, it Item) []byte {
 		return AppendLayout(dst, *it.Layout)
 	case ItemSeed:
 		return AppendSeed(dst, *it.Seed)
+	case ItemClockStep:
+		return AppendClockStep(dst, *it.Step)
 	case ItemTick:
 		return AppendTick(dst)
 	case ItemMark:

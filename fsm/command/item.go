@@ -28,6 +28,7 @@ const (
 	ItemResources
 	ItemLayout
 	ItemSeed
+	ItemClockStep
 )
 
 var itemNames = [...]string{
@@ -42,6 +43,7 @@ var itemNames = [...]string{
 	ItemResources:    "resources",
 	ItemLayout:       "layout",
 	ItemSeed:         "seed",
+	ItemClockStep:    "clock step",
 }
 
 func (k ItemKind) String() string {
@@ -62,6 +64,8 @@ func (k ItemKind) level() uint32 {
 		return feature.Level5
 	case k == ItemSeed:
 		return feature.Level6
+	case k == ItemClockStep:
+		return feature.ClockSteps
 	}
 	return 0
 }
@@ -81,6 +85,7 @@ type Item struct {
 	Resources Resources      // for ItemResources
 	Layout    *Layout        // for ItemLayout
 	Seed      *Seed          // for ItemSeed
+	Step      *ClockStep     // for ItemClockStep
 }
 
 // ClockLag is how far the virtual clock of a term's leader is behind the voters' wall clocks. The
@@ -239,6 +244,8 @@ func decodeItem(kind ItemKind, payload []byte) (Item, error) {
 		it.Layout = r.readLayout()
 	case ItemSeed:
 		it.Seed = r.readSeed()
+	case ItemClockStep:
+		it.Step = r.readClockStep()
 	default:
 		r.err = errKind
 	}

@@ -10,6 +10,8 @@ const (
 	FirstDue Note = iota
 	// Snoozes is the number of an entry's Deliveries that its worker has ended with a snooze.
 	Snoozes
+	// RelativeDue is 1 while an entry waits for a time that its publisher gave as a duration.
+	RelativeDue
 
 	noteCount
 )

@@ -276,3 +276,17 @@ func (v *View) checkCompaction() error {
 	}
 	return c.checkMarks()
 }
+
+// SetClockBack replaces the times of the compaction passes with earlier ones. The times of the
+// records are in the segment files, and stay.
+func (l *Log) SetClockBack(earlier func(millis int64) int64) {
+	if l.view.Compaction == nil {
+		return
+	}
+	c := l.nextVersion()
+	c.CleanedMillis, c.Pass.BeganMillis = earlier(c.CleanedMillis), earlier(c.Pass.BeganMillis)
+	c.Tombstones = slices.Clone(c.Tombstones) // Published views share the marks.
+	for i := range c.Tombstones {
+		c.Tombstones[i].CleanedMillis = earlier(c.Tombstones[i].CleanedMillis)
+	}
+}

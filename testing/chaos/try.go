@@ -29,19 +29,21 @@ func Try(ctx context.Context, binary, dir string, seed uint64, t mutants.Trial) 
 	if t.Needs == mutants.Disks {
 		arena.Disks = disk.Strict
 	}
+	var faults []nemesis.Fault
+	for _, f := range nemesis.Faults() {
+		if slices.Contains(t.Faults, f.Name) {
+			faults = append(faults, f)
+			arena.Clocks = arena.Clocks || f.Part == "clocks"
+		}
+	}
 	a, err := nemesis.OpenArena(ctx, arena)
 	if err != nil {
 		return ran, err
 	}
 	cfg := Config{Seed: cmp.Or(seed, t.Seed), Length: t.Length, Rate: trialRate, Dir: dir, Say: func(string, ...any) {}}
-	cfg.Disaster = nemesis.Disaster(t.Disaster)
+	cfg.Faults, cfg.Disaster = faults, nemesis.Disaster(t.Disaster)
 	for _, kind := range t.Workloads {
 		cfg.Workloads = append(cfg.Workloads, history.Kind(kind))
-	}
-	for _, f := range nemesis.Faults() {
-		if slices.Contains(t.Faults, f.Name) {
-			cfg.Faults = append(cfg.Faults, f)
-		}
 	}
 	o, err := Run(ctx, a, cfg)
 	return mutants.Ran{Judgement: o.Judgement, History: o.History}, errors.Join(err, a.Close())

@@ -99,7 +99,10 @@ func chaosSuites() []Suite {
 	suite := func(name, target string) Suite {
 		return Suite{Name: name, NeedsRoot: true, FreshSeed: true, Commands: []string{releaseMake + target}}
 	}
-	return []Suite{suite("chaos-default", "chaos"), suite("chaos-memory", "chaos-memory"), suite("chaos-sites", "chaos-sites")}
+	return []Suite{
+		suite("chaos-default", "chaos"), suite("chaos-memory", "chaos-memory"), suite("chaos-clocks", "chaos-clocks"),
+		suite("chaos-sites", "chaos-sites"),
+	}
 }
 
 func conformanceSuites() []Suite {

@@ -14,6 +14,7 @@ import (
 type clusterBackend interface {
 	ClusterStatus(ctx context.Context) broker.ClusterStatus
 	TransferLeadershipTo(ctx context.Context, name string) error
+	SetClock(ctx context.Context) error
 	RemoveServer(ctx context.Context, name string, force bool) error
 	Leave(ctx context.Context) error
 }
@@ -61,6 +62,11 @@ func (h *clusterHandlers) removeServer(r *request) (response, error) {
 // leaveCluster removes this node from the cluster. The process exits after the response.
 func (h *clusterHandlers) leaveCluster(r *request) (response, error) {
 	return r.changeCluster(h.broker.Leave)
+}
+
+// setClock sets the cluster's clock to the nodes' clocks.
+func (h *clusterHandlers) setClock(r *request) (response, error) {
+	return r.changeCluster(h.broker.SetClock)
 }
 
 func (r *request) changeCluster(change func(ctx context.Context) error) (response, error) {

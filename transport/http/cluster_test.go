@@ -40,6 +40,11 @@ func (f *clusterBroker) RemoveServer(_ context.Context, name string, force bool)
 	return f.err
 }
 
+func (f *clusterBroker) SetClock(context.Context) error {
+	f.calls = append(f.calls, "set clock")
+	return f.err
+}
+
 func (f *clusterBroker) Leave(context.Context) error {
 	f.calls = append(f.calls, "leave")
 	return f.err

@@ -221,6 +221,7 @@ func TestAcceptedChangesOfSites(t *testing.T) {
 	_, n := startNode(t)
 	s := New(Default(), agreeableSites{n})
 	for _, c := range []step{
+		{"POST", "cluster/set-clock", "", nethttp.StatusNoContent, ""},
 		{"PUT", "cluster/voters", `{"voters":3}`, nethttp.StatusNoContent, ""},
 		{"POST", "cluster/rename-site", `{"from":"a","to":"b"}`, nethttp.StatusNoContent, ""},
 		{"DELETE", "standby/switch", "", nethttp.StatusNoContent, ""},

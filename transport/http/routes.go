@@ -101,6 +101,8 @@ func (h *handlers) routes() []route {
 			"remove a node from the cluster").withBody(clusterBody).allowUnaudited().allowInactive(),
 		change("POST", "cluster/leave", requireAdmin, h.cluster.leaveCluster,
 			"make a node leave the cluster").withBody(clusterBody).allowUnaudited().allowInactive(),
+		change("POST", "cluster/set-clock", requireAdmin, h.cluster.setClock, "set the cluster's clock").
+			withOnlyParams().allowInactive(),
 		change("PUT", "cluster/voters", requireAdmin, h.standby.putVoters, "set the number of voters").
 			withOnlyParams().withBody(clusterBody).allowUnaudited().allowInactive(),
 		change("POST", "cluster/rename-site", requireAdmin, h.standby.renameSite, "rename a site").

@@ -104,6 +104,7 @@ func collectReplication(s *scrape, own *broker.NodeDetails) {
 	if own.Leader {
 		s.gauge("triagemq_voters", "Number of nodes that count toward the quorum. Only the leader reports it.", float64(own.Voters))
 		s.gauge("triagemq_voters_reachable", "Number of voters that the leader has heard from in the last two seconds, including itself.", float64(own.VotersReachable))
+		s.gauge("triagemq_cluster_clock_offset_seconds", "How far the cluster's clock is ahead of the median of the voters' clocks. It is negative if the cluster's clock is behind. Only the leader reports it.", float64(own.ClockAhead)/1000)
 		s.gauge("rabbitmq_unreachable_cluster_peers_count", "Number of voters that the leader has not heard from in the last two seconds. Only the leader reports it.", float64(own.Voters-own.VotersReachable))
 	}
 	s.gauge("rabbitmq_raft_term", "Current Raft term on this node.", float64(own.Term))

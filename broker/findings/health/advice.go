@@ -83,8 +83,16 @@ var adviceFor = map[WarningCode]advice{
 		remedy: "wait if the node has just restarted. If it keeps falling behind, check the speed of its disk and its network",
 	},
 	WarnClock: {
-		impact: "messages are not affected, because TTLs and delays follow the median of all nodes' clocks",
+		impact: "TTLs, delays and schedules follow the median of the voters' clocks, so they are not affected while most clocks are right",
 		remedy: "fix time synchronization on the node's machine",
+	},
+	WarnClusterClock: {
+		impact: "if the nodes' clocks are right, then schedules and jobs with a due time run too early or too late by that much",
+		remedy: "check the time on the nodes' machines. If it is wrong, correct it. If it is right, run triagemq cluster set-clock",
+	},
+	NoticeTimersPaused: {
+		impact: "delayed messages, retries and schedules are late, and a queue that has an expired message delivers nothing. This protects them in case the nodes have started with wrong clocks",
+		remedy: "wait for the pause to end. If the nodes' clocks are right, triagemq cluster set-clock ends it at once",
 	},
 	WarnName: {
 		impact: "messages are not affected, but the old member still counts toward the size of the quorum",

@@ -22,8 +22,10 @@ type ClusterStatus struct {
 	// there is no hold.
 	FeatureLevelMax uint32 `json:"feature_level_max,omitempty"`
 
+	Clock ClockStatus `json:"clock"` // zero if there is no leader
+
 	SiteState
-	// Notices lists conditions of the sites that need attention, but leave the cluster healthy.
+	// Notices lists conditions that need attention, but leave the cluster healthy.
 	Notices []Warning `json:"notices,omitempty"`
 }
 

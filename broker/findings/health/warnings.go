@@ -84,6 +84,7 @@ func (c *ClusterStatus) assessHealth() {
 	c.Digests = digestVerdict(c.Nodes)
 	c.Warnings = []Warning{}
 	c.addClusterWarnings()
+	c.checkClock()
 	c.checkVotesDivided()
 	c.checkSiteFlags()
 	for i := range c.Nodes {

@@ -1,6 +1,7 @@
 package clock
 
 import (
+	"cmp"
 	"sync"
 	"time"
 )
@@ -10,6 +11,8 @@ import (
 type Reading struct {
 	Term   uint64 `json:"term"`
 	Millis int64  `json:"millis"`
+	// Steps is the number of the clock's last step. Times before and after a step are not related.
+	Steps uint64 `json:"steps,omitempty"`
 }
 
 // Estimate is a node's lower bound for the virtual clock of the most recent leader. The zero value
@@ -24,8 +27,8 @@ type Estimate struct {
 }
 
 // Observe records a reading that came from the leader, directly or through another node. It ignores
-// a reading that is from an older term, or so far behind the last one that it must have been
-// delayed.
+// a reading that is from an older term or step, or so far behind the last one that it must have
+// been delayed.
 //
 // It does not compare the reading with the estimate. The leader may steer toward another time than
 // this node expects, because it knows other wall clocks. The estimate would then run ahead, and no
@@ -34,7 +37,8 @@ func (e *Estimate) Observe(r Reading) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	now := time.Now()
-	if r.Term > e.last.Term || r.Term == e.last.Term && r.Millis >= e.slowestMillisAt(now) {
+	order := cmp.Or(cmp.Compare(r.Term, e.last.Term), cmp.Compare(r.Steps, e.last.Steps))
+	if order > 0 || order == 0 && r.Millis >= e.slowestMillisAt(now) {
 		e.last, e.at = r, now
 	}
 }
@@ -48,7 +52,7 @@ func (e *Estimate) Now(wallMillis int64) Reading {
 	if e.last.Term == 0 || now.Sub(e.at) > readingAgeMax {
 		return Reading{}
 	}
-	return Reading{Term: e.last.Term, Millis: e.millisAt(now, wallMillis)}
+	return Reading{Term: e.last.Term, Millis: e.millisAt(now, wallMillis), Steps: e.last.Steps}
 }
 
 // millisAt extrapolates the last reading. It assumes that a virtual clock that is ahead of the wall

@@ -86,3 +86,19 @@ func IsFarOff(millis int64, walls []int64) bool {
 	}
 	return max(ahead, behind) > len(walls)/2
 }
+
+// Agreed returns the median of the known wall clocks of a number of voters. ok is false unless a
+// majority of all voters is within FarOff of it.
+func Agreed(walls []int64, voters int) (millis int64, ok bool) {
+	if len(walls) == 0 {
+		return 0, false
+	}
+	millis = Median(walls)
+	near := 0
+	for _, wall := range walls {
+		if !IsFarOff(millis, []int64{wall}) {
+			near++
+		}
+	}
+	return millis, near > voters/2
+}

@@ -34,6 +34,13 @@ func (c *Virtual) NowMillis() int64 {
 	return c.micros / 1000
 }
 
+// Set makes the clock jump to a Unix time, and ends its slewing.
+func (c *Virtual) Set(millis int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.micros, c.at, c.slewPPM = millis*1000, time.Now(), 0
+}
+
 // Steer adjusts the clock's speed so that it approaches targetMillis.
 func (c *Virtual) Steer(targetMillis int64) {
 	c.mu.Lock()

@@ -22,6 +22,14 @@ func Cluster() Command {
 					"They serve clients, and take the vote of a voter that has been silent for a minute. More voters " +
 					"tolerate more simultaneous failures, but each confirm waits for more disks.",
 				Example: "triagemq cluster set --voters 3"},
+			{Name: "set-clock", Args: "[flags]", Summary: "set the cluster's clock to the nodes' clocks", Run: setClusterClock,
+				Help: "Sets the clock that times TTLs, delays and schedules to the median of the voters' clocks, and ends a " +
+					"pause of the timers. Check first that the nodes' clocks are right. The command shows the step, and " +
+					"asks for confirmation.\n\n" +
+					"Setting the clock forward expires and releases everything that is due by then. Setting it back closes " +
+					"all client connections. See docs/operations/clock.md.",
+				Example: "triagemq cluster set-clock",
+				Details: "You need the administrator tag. With `--json`, the command prints the same object as `cluster transfer-leader`."},
 			{Name: "rename-site", Args: "OLD NEW [flags]", Summary: "give a site another name", Run: renameSite,
 				Help: "Changes the name that the cluster has recorded for a site. Clients stay connected. Give the site's " +
 					"nodes --site NEW before or afterward, because a node that joins with another --site becomes a " +

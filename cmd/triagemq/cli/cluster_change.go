@@ -28,7 +28,7 @@ type clusterChange struct {
 // changeReport is the --json output of a clusterChange, for success and failure alike. Every field
 // is always present. The fields are documented in changeJSONDetails.
 type changeReport struct {
-	Command  string `json:"command"` // transfer-leader, remove or leave
+	Command  string `json:"command"` // transfer-leader, remove, leave or set-clock
 	ExitCode int    `json:"exit_code"`
 	// Error is empty on success. Otherwise it is the API's name for the error if a node refused the
 	// request, or else the name of the exit code.

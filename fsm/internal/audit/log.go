@@ -104,9 +104,17 @@ func (l *Log) pending(id uint64) *entry {
 	return nil
 }
 
+// SetClockBack moves the entries that would lie in the future to the present.
+func (l *Log) SetClockBack(back kernel.SetBack) {
+	for _, a := range l.entries {
+		back.Apply(&a.timeMillis)
+		l.env.MarkDirty(a)
+	}
+}
+
 // trim drops expired entries, and entries of stages that exceed their budget.
 func (l *Log) trim() {
-	for len(l.entries) > 0 && l.entries[0].timeMillis <= l.env.NowMillis-retentionMillis {
+	for len(l.entries) > 0 && l.entries[0].timeMillis <= l.env.ExpiryMillis()-retentionMillis {
 		l.drop(0)
 	}
 	for _, stage := range [...]command.AuditStage{command.AuditPending, command.AuditChanged, command.AuditRefused} {

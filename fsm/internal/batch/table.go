@@ -307,3 +307,15 @@ func (t *Table) appendAll(batches []*Batch, vhost string) []*Batch {
 	}
 	return batches
 }
+
+// SetClockBack adapts the batches to a clock that has been set back. The timeout of a batch moves
+// only if the batch was sealed while the clock was ahead.
+func (t *Table) SetClockBack(back kernel.SetBack) {
+	for _, b := range t.all() {
+		if b.SealedMillis > back.ToMillis {
+			back.Apply(&b.TimeoutMillis)
+		}
+		back.Apply(&b.CreatedMillis, &b.ChangedMillis, &b.SealedMillis, &b.CanceledMillis, &b.EndedMillis)
+		t.env.MarkDirty(b)
+	}
+}

@@ -152,14 +152,15 @@ func (t *Table) expire(g *Group) {
 	nextMillis := int64(math.MaxInt64)
 	t.deleteOffsetsWhere(g, func(o *Offset) bool {
 		dueMillis := max(g.emptyMillis, o.stored().MovedMillis) + OffsetRetentionMillis
-		if dueMillis > t.env.NowMillis {
+		isExpired := dueMillis <= t.env.ExpiryMillis()
+		if !isExpired {
 			nextMillis = min(nextMillis, dueMillis)
 		}
-		return dueMillis <= t.env.NowMillis
+		return isExpired
 	})
 	switch {
 	case len(g.Offsets) > 0:
-		t.env.Arm(g, nextMillis)
+		t.env.ArmExpiry(g, nextMillis)
 	case len(g.Pending) > 0 || t.env.NowMillis < g.emptyMillis+LingerMillis:
 		t.arm(g)
 	default:
@@ -281,5 +282,16 @@ func (t *Table) Refound() {
 		t.change(g, func(env group.Env) { g.Clear(env.NowMillis) })
 		g.emptyMillis = 0
 		t.env.Arm(g, t.env.NowMillis)
+	}
+}
+
+// SetClockBack adapts the groups to a clock that has been set back.
+func (t *Table) SetClockBack(back kernel.SetBack) {
+	for _, g := range t.groups {
+		back.Apply(&g.emptyMillis, &g.TimeoutMillis, &g.DelayMillis)
+		for i := range g.Pending {
+			back.Apply(&g.Pending[i].UntilMillis)
+		}
+		t.env.MarkDirty(g)
 	}
 }

@@ -125,6 +125,14 @@ func (t *Table) all() []*entry {
 // Objects returns all jobs in the order of their arrival.
 func (t *Table) Objects() []kernel.Object { return kernel.AsObjects(t.all()) }
 
+// SetClockBack adapts the jobs to a clock that has been set back.
+func (t *Table) SetClockBack(back kernel.SetBack) {
+	for _, e := range t.all() {
+		back.Apply(&e.FirstMillis)
+		t.env.MarkDirty(e)
+	}
+}
+
 // EncodedBytes estimates the size of the jobs in a snapshot.
 func (t *Table) EncodedBytes() int { return 64 * len(t.byID) }
 

@@ -106,3 +106,13 @@ func (t *Table) Expire(p Partition) {
 		t.env.Arm(p.Timer(), max(dueMillis, kernel.AddMillis(t.env.NowMillis, min(sweepMillis, idleMillis))))
 	}
 }
+
+// SetClockBack adapts the producers to a clock that has been set back.
+func (t *Table) SetClockBack(back kernel.SetBack) {
+	for _, b := range t.All() {
+		for i := range b.Batches {
+			back.Apply(&b.Batches[i].TimeMillis)
+		}
+		t.env.MarkDirty(b)
+	}
+}

@@ -10,6 +10,7 @@ package kernel
 type Env struct {
 	// These fields are replicated.
 	NowMillis  int64
+	Pause      Pause
 	Level      uint32 // the feature level
 	LastSerial uint64 // last serial given to an object of any kind; serials are never reused
 

@@ -6,6 +6,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/auth"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
+	"math"
 )
 
 // Every message of a schedule has the first two of these headers.
@@ -65,7 +66,7 @@ func (o Outcome) Failed() bool { return o >= RunUnroutable }
 // command for the same run, from this leader or another, no longer matches the stored time.
 func (t *Table) Fire(c *command.FireSchedule) *kernel.Refusal {
 	sc := t.schedules.Named(c.VHost, c.Name)
-	if sc == nil || !sc.progress.accepts(c, t.env.NowMillis, t.env.Level) {
+	if sc == nil || !sc.progress.accepts(c, t.env.NowMillis, t.env.Level) || t.waitsForClock(sc) {
 		return kernel.Refuse(kernel.PreconditionFailed, "this run of %s is not the one that is due", label(c.Name, c.VHost))
 	}
 	p := &sc.progress
@@ -77,6 +78,23 @@ func (t *Table) Fire(c *command.FireSchedule) *kernel.Refusal {
 		t.executeRun(sc, Run{DueMillis: c.DueMillis})
 	}
 	return nil
+}
+
+// waitsForClock reports whether a step of the clock has made a run due, and may still be undone.
+func (t *Table) waitsForClock(sc *schedule) bool {
+	nextMillis := sc.progress.nextMillis
+	return nextMillis != 0 && t.env.PausedUntil(nextMillis) != nextMillis
+}
+
+// EarliestRunMillis returns the earliest planned run, or math.MaxInt64 if there is none.
+func (t *Table) EarliestRunMillis() int64 {
+	earliest := int64(math.MaxInt64)
+	for _, sc := range t.schedules {
+		if sc.progress.nextMillis != 0 {
+			earliest = min(earliest, sc.progress.nextMillis)
+		}
+	}
+	return earliest
 }
 
 func (p *progress) accepts(c *command.FireSchedule, nowMillis int64, level uint32) bool {

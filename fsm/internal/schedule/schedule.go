@@ -169,6 +169,18 @@ func (t *Table) restart(sc *schedule) {
 	t.env.MarkDirty(p)
 }
 
+// SetClockBack plans the schedules again that have run or started in what is now the future. The
+// others keep their planned runs.
+func (t *Table) SetClockBack(back kernel.SetBack) {
+	for _, sc := range t.schedules {
+		if sc.progress.afterMillis > back.ToMillis {
+			back.Apply(&sc.startMillis)
+			t.env.MarkDirty(sc)
+			t.restart(sc)
+		}
+	}
+}
+
 // Pause pauses or resumes a schedule.
 func (t *Table) Pause(c *command.PauseSchedule) *kernel.Refusal {
 	return t.pauseAs(auth.Principal{VHost: c.VHost, User: c.Actor}, c.Name, !c.Resume)

@@ -55,7 +55,7 @@ func (t *Table) In(vhost string) (views []View) {
 // wait, as they do during an outage.
 func (t *Table) Due(nowMillis int64) (views []View) {
 	for _, sc := range t.schedules {
-		if !sc.progress.paused && sc.progress.nextMillis <= nowMillis && !t.host.IsLocked(sc.VHost) {
+		if !sc.progress.paused && sc.progress.nextMillis <= nowMillis && !t.host.IsLocked(sc.VHost) && !t.waitsForClock(sc) {
 			views = append(views, sc.view())
 		}
 	}

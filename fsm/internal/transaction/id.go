@@ -232,3 +232,11 @@ func (t *Table) Refound() {
 		t.setProducer(id, noProducer(), noProducer())
 	}
 }
+
+// SetClockBack adapts the IDs to a clock that has been set back.
+func (t *Table) SetClockBack(back kernel.SetBack) {
+	for _, id := range t.ids {
+		back.Apply(&id.changedMillis)
+		t.env.MarkDirty(id)
+	}
+}

@@ -136,7 +136,7 @@ func forWorkload(w *history.Workload, h *history.Header) []Checker {
 		return []Checker{newTriageChecker(w), newBacklogOrderChecker(w)}
 	}
 	if w.Kind == history.KindSchedule {
-		return []Checker{newScheduleChecker(w)}
+		return []Checker{newScheduleChecker(w, h)}
 	}
 	if w.Kind == history.KindRecords {
 		return []Checker{newRecordsChecker(w, nodes)}

@@ -3,6 +3,7 @@ package checker
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
@@ -10,12 +11,13 @@ import (
 // scheduleChecker checks that a schedule publishes each run exactly once, and leaves out runs only
 // during an outage. After an outage, the latest run that is due replaces the earlier ones.
 //
-// It compares only times that the broker reported, so clock skew cannot mislead it. A node may
-// report an old status, but every status was true once: its counters must match the runs up to its
-// last run. A second copy of a run is found either by its deliveries or, if lost deliveries hide
-// it, by those counters.
+// Apart from checkTrueTime, it compares only times that the broker reported, so clock skew cannot
+// mislead it. A node may report an old status, but every status was true once: its counters must
+// match the runs up to its last run. A second copy of a run is found either by its deliveries or,
+// if lost deliveries hide it, by those counters.
 type scheduleChecker struct {
 	findings
+	began     time.Time // of the history; zero if it is unknown
 	drain     drainState
 	schedules map[string]*scheduleRecord
 	copies    table[copyCounter]
@@ -41,8 +43,8 @@ type reportedStatus struct {
 	index uint64
 }
 
-func newScheduleChecker(w *history.Workload) *scheduleChecker {
-	c := &scheduleChecker{findings: newFindings("schedule", w.Name), drain: newDrainState(w), schedules: map[string]*scheduleRecord{}}
+func newScheduleChecker(w *history.Workload, h *history.Header) *scheduleChecker {
+	c := &scheduleChecker{findings: newFindings("schedule", w.Name), began: h.Began, drain: newDrainState(w), schedules: map[string]*scheduleRecord{}}
 	for name, period := range w.PeriodsMillis {
 		c.schedules[name] = &scheduleRecord{name: name, periodMillis: period}
 	}
@@ -64,11 +66,24 @@ func (c *scheduleChecker) Observe(e *history.Event) {
 		c.addAnomaly(Anomaly{Kind: Phantom, ID: e.Value.ID, Index: e.Index}, "was delivered from %s, but is not a run of any schedule", e.Value.Queue)
 	case e.F == "deliver":
 		s.dues = append(s.dues, e.Value.DueMillis)
+		c.checkTrueTime(e)
 		c.countCopies(e)
 	case e.F == "ack":
 		c.countCopies(e)
 	case e.F == "schedule" && s != nil && e.Value.Schedule != nil:
 		c.observeStatus(s, e)
+	}
+}
+
+// clockErrorMax is how far the clocks of an attached cluster may be ahead of this machine's.
+const clockErrorMax = time.Minute
+
+// checkTrueTime checks that a run was not delivered before it was due on this machine's clock.
+func (c *scheduleChecker) checkTrueTime(e *history.Event) {
+	early := time.UnixMilli(e.Value.DueMillis).Sub(c.began.Add(time.Duration(e.Time)))
+	if !c.began.IsZero() && early > clockErrorMax {
+		c.addAnomaly(Anomaly{Kind: Early, ID: e.Value.ID, Index: e.Index},
+			"is a scheduled run that was delivered %v before it was due", early.Round(time.Second))
 	}
 }
 

@@ -14,6 +14,14 @@ func replicaMutants() []Mutant {
 			Trial: Trial{Workloads: []string{"expire"}, Length: 10 * time.Second, Checkers: []string{"digests", "health"}, Short: true},
 		},
 		{
+			Name: "clock-without-probation", About: "the cluster's clock follows every step of the wall clocks at once",
+			Bug: []Edit{{"broker/internal/clock/step.go", "step < suspended+FarOff", "step > suspended"}},
+			Trial: Trial{
+				Workloads: []string{"delay", "expire", "stream", "schedule"}, Faults: []string{"all-clocks-ahead"},
+				Length: 20 * time.Second, Checkers: []string{"delay", "expire", "schedule"}, Anomaly: "early",
+			},
+		},
+		{
 			Name: "map-order", About: "a message routed to several queues is enqueued in Go map order",
 			Bug: []Edit{{"fsm/admission_enqueue.go", `
 	var finder keyFinder

@@ -3,15 +3,16 @@ package nemesis
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
-// clockFaults returns faults that make a node's wall clock jump. Cluster time is carried in the log
-// and slowly follows the median of all clocks. These faults must therefore not make any TTL,
-// timeout or delay end early or late, and no process may exit. A leader whose clock is far off
-// transfers leadership (see the clock alarm in docs/operations).
+// clockFaults returns faults that make wall clocks jump. Cluster time is carried in the log, and
+// follows a step of most clocks only if that lasts longer than any fault. These faults must
+// therefore not make any TTL, timeout or delay end early or late, and no process may exit. See
+// docs/design/clock.md.
 func clockFaults() []Fault {
 	const needs = "Linux on amd64"
 	return []Fault{
@@ -21,13 +22,50 @@ func clockFaults() []Fault {
 			return time.Until(time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC))
 		})},
 		{Name: "clock-strobe", About: "move the wall clock back and forth by ten seconds, ten times per second", Needs: needs, Part: clocksPart, Weight: 1, Available: requireClocks, Strike: strobeClock},
+		timeServerFault("most-clocks-ahead", "most wall clocks three days ahead", timeServerError, false),
+		timeServerFault("most-clocks-back", "most wall clocks three days back", -timeServerError, false),
+		timeServerFault("all-clocks-ahead", "all wall clocks three days ahead", timeServerError, true),
+		timeServerFault("all-clocks-back", "all wall clocks three days back", -timeServerError, true),
+	}
+}
+
+const (
+	// timeServerError is longer than the maximum age of the workloads' streams, and short enough
+	// that the cluster would follow it if it lasted.
+	timeServerError = 3 * 24 * time.Hour
+	// timeServerPoll is the time between the steps of two nodes. The leader notices each one.
+	timeServerPoll = 1200 * time.Millisecond
+)
+
+// timeServerFault imitates a wrong time server, which the nodes ask at different moments. It begins
+// with the targeted node, and corrects the clocks in the same order.
+func timeServerFault(name, about string, ahead time.Duration, all bool) Fault {
+	strike := func(ctx context.Context, a *Arena, first *harness.Node) (healFunc, error) {
+		nodes := a.activeNodes()
+		at := slices.Index(nodes, first)
+		nodes = slices.Concat(nodes[at:], nodes[:at])
+		if !all {
+			nodes = nodes[:len(nodes)/2+1]
+		}
+		setEach := func(ctx context.Context, ahead time.Duration) error {
+			for _, n := range nodes {
+				a.Clocks[n.Name].SetAhead(ahead)
+				_ = Wait(ctx, timeServerPoll) // Every clock must be set even if the run is ending.
+			}
+			return nil
+		}
+		return func(ctx context.Context) error { return setEach(ctx, 0) }, setEach(ctx, ahead)
+	}
+	return Fault{
+		Name: name, About: "set " + about + ", one after the other", Needs: "Linux on amd64", Part: clocksPart,
+		Weight: 1, Scope: Alone, Available: requireClocks, Strike: strike,
 	}
 }
 
 const clocksPart = "clocks"
 
-// wrongClocksMax returns how many clocks may be wrong at once. The cluster follows the median
-// clock, so a wrong majority would rightly end delays and leases early.
+// wrongClocksMax returns how many clock faults a round may have. Together with a fault that stops
+// all nodes, a wrong majority would rightly count as downtime.
 func wrongClocksMax(a *Arena) int { return (len(a.activeNodes()) - 1) / 2 }
 
 func requireClocks(a *Arena) error {

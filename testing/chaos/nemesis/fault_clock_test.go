@@ -20,5 +20,5 @@ func TestClockFaults(t *testing.T) {
 		t.Skipf("this kernel does not support per-process clocks: %v", err)
 	}
 	a := openArena(t, ArenaConfig{Nodes: 3, Clocks: true, Skewed: skewed})
-	injectEach(t, a, time.Second, "clock-ahead", "clock-back", "clock-2099", "clock-strobe")
+	injectEach(t, a, time.Second, "clock-ahead", "clock-back", "clock-2099", "clock-strobe", "most-clocks-ahead")
 }

@@ -94,7 +94,8 @@ func (w *streamWorkload) Prepare(ctx context.Context) error {
 
 func streamArguments(s history.Stream) amqp.Table {
 	const segmentBytes = "x-stream-max-segment-size-bytes"
-	args := amqp.Table{"x-queue-type": "stream", segmentBytes: int64(unlimitedSegmentBytes)}
+	// Only a wrong clock can reach the maximum age.
+	args := amqp.Table{"x-queue-type": "stream", "x-max-age": "2D", segmentBytes: int64(unlimitedSegmentBytes)}
 	if s.MaxBytes > 0 {
 		args["x-max-length-bytes"], args[segmentBytes] = s.MaxBytes, int64(limitedSegmentBytes)
 	}

@@ -20,9 +20,21 @@ type ClusterStatus struct {
 	// The level of the features that the cluster uses. See docs/operations/upgrades.md.
 	FeatureLevel    uint32 `json:"feature_level"`
 	FeatureLevelMax uint32 `json:"feature_level_max,omitempty"` // the level at which the cluster is held, if any
+	Clock           Clock  `json:"clock"`                       // the cluster's clock; all zero if there is no leader
 	SiteState
-	// Conditions of the sites that leave the cluster healthy. It is omitted if there are none.
+	// Conditions that leave the cluster healthy. It is omitted if there are none.
 	Notices []Warning `json:"notices,omitempty"`
+}
+
+// Clock compares the cluster's clock with the nodes' clocks. See docs/operations/clock.md.
+type Clock struct {
+	// How far the cluster's clock is ahead of the median of the voters' clocks. It is negative if
+	// the cluster's clock is behind.
+	AheadMillis int64 `json:"ahead_ms"`
+	// How much longer overdue messages and schedules wait after a start of the cluster, or 0.
+	PausedMillis int64 `json:"paused_ms"`
+	// The number of streams and partitions whose last message has a time in the future.
+	StreamsAhead int `json:"streams_ahead"`
 }
 
 // Quorum counts the voters.

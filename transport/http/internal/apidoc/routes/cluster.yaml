@@ -71,6 +71,14 @@ operations:
     responses: {204: ""}
     description: The node that you ask leaves the cluster and exits. The body is `{}`.
 
+  - summary: Set the cluster's clock
+    routes:
+      - POST cluster/set-clock setClock
+    responses: {204: ""}
+    description: >-
+      Sets the cluster's clock to the median of the voters' clocks, and ends a pause of the timers.
+      Setting it back closes all client connections. See docs/operations/clock.md.
+
   - summary: Set the number of voters
     routes:
       - PUT cluster/voters putVoters

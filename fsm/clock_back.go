@@ -1,0 +1,96 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/triagemq/triagemq/fsm/internal/kernel"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// setClockBack sets the virtual clock to an earlier time, and moves every stored time that would
+// otherwise hold something up. A test searches the whole state for times that are missing here.
+//
+// It closes all client connections, which ends their timeouts, isolations and token lifetimes.
+func (s *State) setClockBack(back kernel.SetBack) {
+	var deliveryBefore uint64
+	if pause := s.env.Pause; back.ToMillis >= pause.FromMillis && back.ToMillis < pause.ToMillis {
+		deliveryBefore = s.clockSteps.deliveryBefore // This undoes that step.
+	}
+	s.env.Pause, s.clockSteps.deliveryBefore = kernel.Pause{UntilMillis: back.ToMillis}, 0
+	s.setTime(back.ToMillis)
+
+	for _, t := range slices.Clone(s.env.Timers) {
+		s.env.Arm(t, back.Of(t.TimerState().DeadlineMillis))
+	}
+	s.setMessagesBack(back, deliveryBefore)
+	all := s.collectObjects()
+	for _, q := range append(s.unlistedStreams(), all.queues...) {
+		s.setQueueBack(q, back)
+	}
+	for _, o := range idWindowKind.objects(s, &all) {
+		s.setWindowBack(o.(*idWindow), back)
+	}
+	for _, v := range kernel.BySerial(s.vhosts) {
+		back.Apply(&v.lockedMillis, &v.unlockedMillis, &v.jobs.skippedMillis)
+		s.env.MarkDirty(v)
+	}
+	for p := s.producers.first; p != nil; p = p.next {
+		back.Apply(&p.usedMillis)
+		s.env.MarkDirty(p)
+	}
+	s.audit.SetClockBack(back)
+	s.schedules.SetClockBack(back)
+	s.batchProducers.SetClockBack(back)
+	s.groups.SetClockBack(back)
+	s.transactions.SetClockBack(back)
+	s.batches.SetClockBack(back)
+	s.debounced.SetClockBack(back)
+
+	for _, node := range slices.Sorted(maps.Keys(s.origins)) {
+		if o := s.origins[node]; o.open {
+			s.closeOrigin(o)
+		}
+	}
+}
+
+func (s *State) setQueueBack(q *queue, back kernel.SetBack) {
+	back.Apply(&q.usedMillis, &q.ackedMillis, &q.renewingUntilMillis)
+	q.waitTimes, q.drops = nil, nil
+	s.env.MarkDirty(q)
+	if q.DeadlineMillis != 0 {
+		s.env.Arm(q, s.env.NowMillis) // The pause may have postponed it.
+	}
+	if sc := q.scheduler; sc != nil {
+		sc.setRate(q.args.Scheduling.QueueLimits.Rate, s.env.NowMillis)
+		if sc.keys != nil {
+			sc.keys.StartRefile() // This adapts the rates of the keys.
+		}
+		s.unblock(q)
+	}
+	if p := q.stream; p != nil {
+		p.log.SetClockBack(back.Of)
+		for _, o := range p.offsets {
+			back.Apply(&o.movedMillis)
+		}
+		s.streamChanged(p)
+	}
+}
+
+// setWindowBack adapts the IDs of a deduplication window. It builds new lists, because a snapshot
+// may share the old ones.
+func (s *State) setWindowBack(w *idWindow, back kernel.SetBack) {
+	order, receipts := w.order, w.receipts
+	w.vhost.meter.Add(kernel.DeduplicationIDs, -dedupIDBytes*len(order))
+	w.order, w.receipts, w.total = nil, nil, store.Digest{}
+	clear(w.expiries)
+	for i, id := range order {
+		var receipt Receipt
+		if w.KeepsReceipts {
+			receipt = receipts[i]
+		}
+		back.Apply(&id.untilMillis)
+		w.add(id, receipt)
+	}
+	s.env.MarkDirty(w)
+}

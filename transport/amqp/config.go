@@ -10,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/descriptor"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
@@ -111,7 +112,7 @@ func Default() Config {
 		StopTimeout:          5 * time.Second,
 		LoginDelay:           time.Second,
 		HandshakesPerAddress: 512,
-		ConnectionsMax:       descriptorLimit() * 8 / 10,
+		ConnectionsMax:       descriptor.Limit() * 8 / 10,
 		OutputBytesMax:       1 << 20,
 		PartialBytesMax:      64 << 20,
 		IntakeBytesMax:       256 << 20,

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/triagemq/triagemq/broker/cursor"
+	"github.com/triagemq/triagemq/transport/descriptor"
 )
 
 // Server accepts AMQP clients for one node. Create it with New, start it with Open or with Bind and
@@ -183,6 +184,9 @@ func (s *Server) admit(socket net.Conn, tlsConfig *tls.Config) {
 	room := s.config.ConnectionsMax
 	if s.config.OtherConnections != nil {
 		room -= s.config.OtherConnections()
+	}
+	if !descriptor.Admits(socket, descriptor.Messaging) {
+		room = 0
 	}
 	s.mu.Lock()
 	refused := s.stopCtx.Err() != nil || len(s.connections) >= room || s.handshakes[address] >= s.config.HandshakesPerAddress

@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/triagemq/triagemq/transport/descriptor"
 )
 
 const (
@@ -76,10 +78,16 @@ type Conn struct {
 type limitedListener struct {
 	*net.TCPListener
 	set *connSet
+	use descriptor.Use
 }
 
 func (l limitedListener) Accept() (net.Conn, error) {
 	tcp, err := l.AcceptTCP()
+	for err == nil && !descriptor.Admits(tcp, l.use) {
+		_ = tcp.Close()
+		l.set.evictIdle() // The client's next attempt then finds room.
+		tcp, err = l.AcceptTCP()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -111,6 +119,20 @@ func (s *connSet) add(c *Conn) {
 	}
 	s.conns[c], c.sourceConns = true, s.bySource[c.source]
 	*c.sourceConns++
+	s.mu.Unlock()
+	victim.abort()
+}
+
+// evictIdle closes a connection that has no request which has logged in, if there is one.
+func (s *connSet) evictIdle() {
+	s.mu.Lock()
+	var victim *Conn
+	for c := range s.conns {
+		if c.state < LoggedIn && c.evictBefore(victim) {
+			victim = c
+		}
+	}
+	s.remove(victim)
 	s.mu.Unlock()
 	victim.abort()
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/triagemq/triagemq/transport/descriptor"
 )
 
 const (
@@ -27,12 +29,16 @@ type Limits struct {
 	// TrustedMax is the number of further connections that Conn.Trust admits.
 	TrustedMax    int
 	HeaderTimeout time.Duration
+	Use           descriptor.Use
 }
 
 // LimitsFor returns the limits that go with a memory budget. The limit on connections is 1,024 on a
 // node with 512 MiB.
 func LimitsFor(memoryBytes int) Limits {
-	return Limits{MemoryBytes: memoryBytes, ConnectionsMax: min(max(memoryBytes/(32<<10), 512), 4096), HeaderTimeout: 5 * time.Second}
+	return Limits{
+		MemoryBytes: memoryBytes, ConnectionsMax: min(max(memoryBytes/(32<<10), 512), 4096),
+		HeaderTimeout: 5 * time.Second, Use: descriptor.Management,
+	}
 }
 
 // Port serves one handler on any number of listeners, which share its limits. It offers HTTP/1.1
@@ -43,13 +49,14 @@ type Port struct {
 	wg     sync.WaitGroup
 	conns  *connSet
 	memory *memoryBudget
+	use    descriptor.Use
 
 	sockets *Sockets // may be nil
 }
 
 // New returns a port that does nothing until Listen.
 func New(handler http.Handler, limits Limits, log hclog.Logger) *Port {
-	p := &Port{log: log, conns: newConnSet(limits.ConnectionsMax, limits.TrustedMax), memory: newMemoryBudget(limits.MemoryBytes)}
+	p := &Port{log: log, conns: newConnSet(limits.ConnectionsMax, limits.TrustedMax), memory: newMemoryBudget(limits.MemoryBytes), use: limits.Use}
 	p.http = http.Server{
 		Handler:           handler,
 		ConnContext:       connContext,
@@ -75,7 +82,7 @@ func (p *Port) Listen(addr string, secure *tls.Config) (net.Addr, error) {
 	if err != nil {
 		return nil, err
 	}
-	l = limitedListener{l.(*net.TCPListener), p.conns}
+	l = limitedListener{l.(*net.TCPListener), p.conns, p.use}
 	if secure != nil {
 		l = tls.NewListener(l, exemptHandshake(secure))
 	}

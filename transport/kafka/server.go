@@ -17,6 +17,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/kafkabatch"
+	"github.com/triagemq/triagemq/transport/descriptor"
 )
 
 var errStopping = errors.New("the node is stopping")
@@ -188,6 +189,9 @@ func (s *Server) admit(socket net.Conn, tlsConfig *tls.Config) {
 func (s *Server) add(socket net.Conn, tlsConfig *tls.Config) *connection {
 	host := hostOf(socket.RemoteAddr())
 	room := s.config.ConnectionsMax - s.config.OtherConnections()
+	if !descriptor.Admits(socket, descriptor.Messaging) {
+		room = 0
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	isFull := len(s.connections) >= room || s.handshakes[host] >= s.config.HandshakesPerAddress

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/triagemq/triagemq/transport/descriptor"
 	"github.com/triagemq/triagemq/transport/httpport"
 )
 
@@ -25,7 +26,7 @@ const (
 // node with 512 MiB admits 8,192 that have logged in.
 func portLimits(memoryBytes int) httpport.Limits {
 	limits := httpport.LimitsFor(memoryBytes)
-	limits.TrustedMax = min(memoryBytes/(4<<10), 32<<10)
+	limits.TrustedMax, limits.Use = min(memoryBytes/(4<<10), 32<<10), descriptor.Messaging
 	return limits
 }
 

@@ -41,7 +41,11 @@ func (d *dispatcher) Emit(e *fsm.Effect) {
 	case fsm.OriginOpened:
 		n.originOpened()
 	case fsm.OriginClosed:
-		n.closeBootLocked(phaseClosed, n.originClosedText())
+		text := n.originClosedText()
+		if e.Text != "" {
+			text = textForced + e.Text
+		}
+		n.closeBootLocked(phaseClosed, text)
 	case fsm.BatchApplied:
 		n.watchdog.sawQuorum()
 		n.pipeline.BatchApplied(e.Seq)

@@ -105,13 +105,13 @@ func (n *Node) Seal(dst []byte, items [][]byte) []byte {
 		// time unchanged.
 		return command.AppendEntry(dst, n.stateMillis(), items)
 	}
-	if len(leader.firstItems) > 0 {
-		items = slices.Concat([][]byte{leader.firstItems}, items)
-		leader.firstItems = nil
-	}
 	millis, step := leader.stamp()
 	if step != nil {
 		items = slices.Concat([][]byte{step}, items)
+	}
+	if len(leader.firstItems) > 0 {
+		items = slices.Concat([][]byte{leader.firstItems}, items)
+		leader.firstItems = nil
 	}
 	before := len(dst)
 	dst = command.AppendEntry(dst, millis, items)

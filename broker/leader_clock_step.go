@@ -27,7 +27,7 @@ type clockStepper struct {
 	pending *command.ClockStep
 }
 
-// stamp returns the time of the next log entry, and an item with which that entry must begin, or
+// stamp returns the time of the next log entry, and an item that must precede its commands, or
 // nil. The time does not include a pending step, so that only the item moves the state's clock.
 func (l *leaderState) stamp() (millis int64, item []byte) {
 	l.stepper.mu.Lock()

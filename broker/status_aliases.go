@@ -60,7 +60,7 @@ const (
 	NoticeSiteFlag         = health.NoticeSiteFlag
 	NoticeStandbyLevel     = health.NoticeStandbyLevel
 	WarnClusterClock       = health.WarnClusterClock
-	NoticeTimersPaused     = health.NoticeTimersPaused
+	NoticeClockUnconfirmed = health.NoticeClockUnconfirmed
 	NoticeSnapshots        = health.NoticeSnapshots
 	NoticeNoStandby        = health.NoticeNoStandby
 )

@@ -49,7 +49,7 @@ func (s *State) setClockBack(back kernel.SetBack) {
 
 	for _, node := range slices.Sorted(maps.Keys(s.origins)) {
 		if o := s.origins[node]; o.open {
-			s.closeOrigin(o)
+			s.closeOriginBecause(o, "the cluster's clock was set back")
 		}
 	}
 }

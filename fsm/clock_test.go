@@ -233,6 +233,10 @@ func TestScheduleFollowsClockSteps(t *testing.T) {
 	if sc, _ := d.state.Schedule("/", "s"); sc.NextMillis != 0 || sc.AfterMillis != d.nowMillis {
 		t.Errorf("the schedule runs after %d, next at %d, want a new plan from %d", sc.AfterMillis, sc.NextMillis, d.nowMillis)
 	}
+	d.step(command.StepAndPause, dayMillis, 0)
+	if due := d.state.DueSchedules(d.nowMillis); len(due) > 0 || !d.state.AreJobsPaused() {
+		t.Error("a schedule without a plan is not paused")
+	}
 }
 
 func TestStreamTimesNeverDecrease(t *testing.T) {

@@ -35,7 +35,8 @@ const (
 	SessionFailed
 	// OriginOpened reports that the local origin is open, so the node may accept clients.
 	OriginOpened
-	// OriginClosed reports that the local origin was closed and its sessions were removed.
+	// OriginClosed reports that the local origin was closed and its sessions were removed. Text is
+	// the reason, unless the node was lost or is stopping.
 	OriginClosed
 	// BatchApplied reports that batch Seq of the local origin was applied.
 	BatchApplied

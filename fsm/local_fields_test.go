@@ -306,6 +306,11 @@ func TestEveryFieldIsClassifiedOverSeeds(t *testing.T) {
 	busy.reportForAWhile(1)
 	busy.apply(&command.PutParameter{VHost: "/", Component: JobHeadersComponent, Name: JobHeadersParameter, Value: []byte("false")})
 	noteFilled(busy.state)
+	// Only the tests of the clock have histories in which it steps.
+	stepped := newClockDriver(t)
+	stepped.fill()
+	stepped.step(command.StepAndPause, dayMillis, 0)
+	noteFilled(stepped.state)
 
 	var empty []string
 	for _, seed := range fieldSeeds(t) {

@@ -131,7 +131,10 @@ func (s *State) downOrigin(name command.Origin) {
 
 // closeOrigin closes an origin and ends its sessions. The loss of a node is not the fault of its
 // consumers, so their unacked messages do not count as failed.
-func (s *State) closeOrigin(o *origin) {
+func (s *State) closeOrigin(o *origin) { s.closeOriginBecause(o, "") }
+
+// closeOriginBecause is like closeOrigin, with a reason for the node's clients.
+func (s *State) closeOriginBecause(o *origin, reason string) {
 	wasMine := s.localOrigin == o
 	if wasMine {
 		// The node that is lost gets a single OriginClosed instead of effects for each session. The
@@ -147,7 +150,7 @@ func (s *State) closeOrigin(o *origin) {
 	s.env.MarkDirty(o)
 	s.updateLocalOrigin()
 	if wasMine {
-		s.emitNode(Effect{Kind: OriginClosed})
+		s.emitNode(Effect{Kind: OriginClosed, Text: reason})
 	}
 }
 

@@ -160,7 +160,7 @@ var noticeSection = section{
 				"last hour.",
 		},
 		{
-			code: Code(health.NoticeTimersPaused), harm: harmRisk,
+			code: Code(health.NoticeClockUnconfirmed), harm: harmRisk,
 			meaning: "All nodes were down, and [overdue timers are paused](../operations/clock.md#after-all-nodes-were-down).",
 		},
 		{

@@ -76,7 +76,7 @@ func WarningSeverity(code broker.WarningCode) Severity {
 		broker.WarnVotesDivided, broker.NoticeSwitchUndone, broker.NoticeSiteFlag, broker.NoticeStandbyLevel,
 		broker.NoticeSnapshots, broker.WarnSiteMismatch, broker.WarnClusterClock:
 		return Warning
-	case broker.NoticeSwitching, broker.NoticeTimersPaused:
+	case broker.NoticeSwitching, broker.NoticeClockUnconfirmed:
 		return Info
 	}
 	return Critical

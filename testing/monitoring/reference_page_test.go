@@ -28,7 +28,7 @@ var parts = []struct {
 	{"triagemq_", "Metrics of TriageMQ", "", []section{
 		{"Findings", `finding`, "The [findings reference](findings.md) explains each code. A node that is not ready, " +
 			"or a standby without a leader, also reports the findings about the cluster and its nodes."},
-		{"Nodes, leader and quorum", `node_|voters|feature_level`,
+		{"Nodes, leader and quorum", `node_|voters|feature_level|cluster_clock`,
 			"[Upgrade a cluster](../operations/upgrades.md#feature-levels) explains the level of the replicated state."},
 		{"Load on the Raft log", `log_`,
 			"[Size a cluster](../operations/sizing.md#how-many-messages-a-cluster-can-process) explains the busy time."},

@@ -24,7 +24,7 @@ const (
 	// The node reserves 1/reserveDivisor of its descriptors, but at most reserveMax.
 	reserveDivisor = 8
 	reserveMax     = 1024
-	// managementDivisor gives the descriptors that only Management may use, as a part of the reserve.
+	// Only Management may use the descriptors below the reserve, 1/managementDivisor as many.
 	managementDivisor = 4
 )
 

@@ -90,7 +90,7 @@ var adviceFor = map[WarningCode]advice{
 		impact: "if the nodes' clocks are right, then schedules and jobs with a due time run too early or too late by that much",
 		remedy: "check the time on the nodes' machines. If it is wrong, correct it. If it is right, run triagemq cluster set-clock",
 	},
-	NoticeTimersPaused: {
+	NoticeClockUnconfirmed: {
 		impact: "delayed messages, retries and schedules are late, and a queue that has an expired message delivers nothing. This protects them in case the nodes have started with wrong clocks",
 		remedy: "wait for the pause to end. If the nodes' clocks are right, triagemq cluster set-clock ends it at once",
 	},

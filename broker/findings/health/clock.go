@@ -10,8 +10,8 @@ import (
 
 // These are the codes about the cluster's own clock, which times TTLs, delays and schedules.
 const (
-	WarnClusterClock   WarningCode = "cluster_clock" // it is far from the nodes' clocks
-	NoticeTimersPaused WarningCode = "timers_paused" // overdue timers wait after a start
+	WarnClusterClock       WarningCode = "cluster_clock"     // it is far from the nodes' clocks
+	NoticeClockUnconfirmed WarningCode = "clock_unconfirmed" // overdue timers wait after a start
 )
 
 // ClusterClockOffset is the distance from the nodes' clocks at which the cluster's clock is wrong.
@@ -48,7 +48,7 @@ func (c *ClusterStatus) checkClock() {
 		c.warn(WarnClusterClock, "", "the cluster's clock is %s", c.Clock.Offset())
 	}
 	if paused := time.Duration(c.Clock.PausedMillis) * time.Millisecond; paused > 0 {
-		c.notice(NoticeTimersPaused, "", "the cluster was down, and its TTLs, delays and schedules are paused for another %s",
+		c.notice(NoticeClockUnconfirmed, "", "the cluster was down, and its TTLs, delays and schedules are paused for another %s",
 			phrase.Duration(paused))
 	}
 }

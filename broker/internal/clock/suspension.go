@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// suspensionRecentFor is how long a suspension explains a step of the wall clocks. It allows for
-	// an election after the machine has resumed.
+	// suspensionRecentFor is how long a suspension explains a step of the wall clocks. It allows
+	// for an election after the machine has resumed.
 	suspensionRecentFor = time.Minute
 	// suspensionMin is above the error of reading two clocks one after the other.
 	suspensionMin = time.Second

@@ -82,17 +82,23 @@ func (t *Table) Fire(c *command.FireSchedule) *kernel.Refusal {
 
 // waitsForClock reports whether a step of the clock has made a run due, and may still be undone.
 func (t *Table) waitsForClock(sc *schedule) bool {
-	nextMillis := sc.progress.nextMillis
-	return nextMillis != 0 && t.env.PausedUntil(nextMillis) != nextMillis
+	millis := sc.progress.earliestRunMillis()
+	return t.env.PausedUntil(millis) != millis
 }
 
-// EarliestRunMillis returns the earliest planned run, or math.MaxInt64 if there is none.
+// earliestRunMillis is a lower bound for the next run, even before the leader has planned it.
+func (p *progress) earliestRunMillis() int64 {
+	if p.paused {
+		return math.MaxInt64
+	}
+	return max(p.nextMillis, p.afterMillis)
+}
+
+// EarliestRunMillis returns a lower bound for the next run of any schedule, or math.MaxInt64.
 func (t *Table) EarliestRunMillis() int64 {
 	earliest := int64(math.MaxInt64)
 	for _, sc := range t.schedules {
-		if sc.progress.nextMillis != 0 {
-			earliest = min(earliest, sc.progress.nextMillis)
-		}
+		earliest = min(earliest, sc.progress.earliestRunMillis())
 	}
 	return earliest
 }

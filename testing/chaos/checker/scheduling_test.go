@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
@@ -287,4 +288,18 @@ func TestSchedulingInconclusive(t *testing.T) {
 
 func allHistoryPairs() []historyPair {
 	return slices.Concat(historyPairs, schedulingPairs, sqsPairs, streamPairs, cancelPairs, batchPairs)
+}
+
+func TestScheduleAgainstTrueTime(t *testing.T) {
+	const text = `
+		+deliver 1 a key=s due=1000
+		-deliver 1 a key=s due=3600000`
+	for variant, wantEarly := range map[byte]bool{'+': false, '-': true} {
+		s := parseScript(t, "schedule a", text, variant)
+		s.header.Began = time.UnixMilli(0)
+		isEarly := slices.ContainsFunc(s.check()["schedule"].Anomalies, func(a Anomaly) bool { return a.Kind == Early })
+		if isEarly != wantEarly {
+			t.Errorf("variant %c: a run is early = %v, want %v", variant, isEarly, wantEarly)
+		}
+	}
 }

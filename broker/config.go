@@ -109,8 +109,9 @@ type Config struct {
 	Discarded     []fsm.ObjectName
 	DiscardedGone func()
 
-	SkipEntry  uint64 // index of an entry that no node can apply (fsm.Options.SkipEntry), or 0
-	CheckState bool   // verify every invariant of the state after each entry; slow
+	Skips      []fsm.Skip // the entries that no node can apply
+	RepairMode bool       // see repair_mode.go; the caller keeps clients away
+	CheckState bool       // verify every invariant of the state after each entry; slow
 }
 
 // Default returns the default configuration. Its alarms fire above 60% of the cgroup's or machine's

@@ -14,9 +14,12 @@ import (
 // a confirm, a delivery or a reply.
 type dispatcher Node
 
-// errDiverged makes the node exit because its state differs from that of the majority.
-var errDiverged = errors.New("this node's state differs from the state of the majority; if this happens again after a restart, " +
-	"move the data directory aside, start the node with an empty one, and keep the old one for a bug report")
+// errDiverged makes the node exit because its state differs from that of the majority. A node that
+// replays its log differently than before gets it too, and then so may every other node. It must
+// therefore not advise an empty data directory.
+var errDiverged = errors.New("this node's state differs from the state that the majority had at that index; " +
+	"keep its data directory, and start it with the version and the --skip-entry values with which the cluster last ran. " +
+	"If it exits again, see docs/operations/repair.md#a-node-differs-from-the-majority")
 
 // Emit implements fsm.Sink. It runs inside Apply, with applyMu and replica.mu held.
 func (d *dispatcher) Emit(e *fsm.Effect) {

@@ -38,6 +38,7 @@ type leaderState struct {
 	suspectedNodes chan string   // nodes to check for an exited process
 	ctx            context.Context
 	tasks          []leaderTask
+	waitingMoves   map[moveKey]bool // the moves that get no steps in repair mode
 
 	// firstItems are prepended to the first entry of the term. After Lead has returned, only Seal
 	// uses them.
@@ -71,6 +72,9 @@ func (n *Node) Lead(leadership context.Context, term uint64) {
 		suspectedNodes: make(chan string, suspectedNodesMax),
 	}
 	leader.tasks = leader.newTasks()
+	if n.cfg.RepairMode {
+		leader.enterRepairMode()
+	}
 	leader.clock = clock.NewVirtual(n.termStartMillis(ctx))
 	if n.isAttached() {
 		leader.firstItems = append(leader.firstItems, leader.lagItem(n.medianWallMillis())...)

@@ -66,6 +66,9 @@ func (l *leaderState) stepMoves(movers map[moveKey]*mover) (wait time.Duration) 
 	for i := range running {
 		m := &running[i]
 		key := moveKey{m.VHost, m.Name}
+		if l.waitingMoves[key] {
+			continue
+		}
 		isRunning[key] = true
 		mv := movers[key]
 		if mv == nil || mv.proposed {

@@ -20,6 +20,10 @@ const (
 // sleep. The next Tick follows only if work remains after an entry has been applied, or after
 // tickRetry. An entry therefore contains at most one Tick, and an idle cluster writes none.
 func (l *leaderState) tickIfDue() time.Duration {
+	if l.node.cfg.RepairMode {
+		return tickWaitMax
+	}
+	l.resumeTimers()
 	l.armedMillis.Store(math.MaxInt64) // an apply before the next Store must wake the leader
 	var deadline int64
 	var due bool

@@ -148,7 +148,7 @@ func New(cfg Config) (*Node, error) {
 	polls := newPollTable(n.phase)
 	n.replica = newReplica(&cfg, segment.New(n.streamsConfig()), fsm.Options{
 		Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Watcher: polls, RateMeter: (*rateMeter)(n),
-		Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchCorrupt, GroupWatcher: &n.groupWaits,
+		Check: cfg.CheckState, Skips: cfg.Skips, Damaged: n.fetchCorrupt, GroupWatcher: &n.groupWaits,
 		Losses: &n.losses,
 	})
 	n.shortage.counter, _ = cfg.Chunks.(pageShortageCounter)
@@ -386,7 +386,7 @@ func (n *Node) CaughtUp() error {
 	if n.applied.wait(ctx, committed, nil) != nil {
 		return fmt.Errorf("this node is catching up: it has applied %d of %d committed log entries", n.applied.get(), committed)
 	}
-	return nil
+	return n.checkRepairMode()
 }
 
 // Accepting reports whether the node accepts clients. The channel is closed while it does. Front

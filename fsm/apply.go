@@ -5,19 +5,20 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
-	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // Apply applies the log entry at index. Indexes must increase, and may skip Raft's own entries.
 // Apply does not retain entry.
 //
-// It panics if the entry does not decode. Entries are checked before they are proposed, so either
-// the log is corrupt or the code has a bug, and continuing would cause divergence.
+// It panics with an *EntryError if the entry does not decode or runs into a bug. Entries are checked
+// before they are proposed, so either the log is corrupt or the code is wrong, and continuing would
+// cause divergence.
 func (s *State) Apply(index uint64, entry []byte) {
 	if index <= s.applied {
 		panic(fmt.Sprintf("fsm: entry %d applied after %d", index, s.applied))
 	}
 	defer s.annotatePanic(index)
+	s.progress = s.startProgress(index)
 	timeMillis, items, err := command.OpenEntry(entry)
 	mustDecode(index, err)
 	s.env.NowMillis = max(s.env.NowMillis, timeMillis)
@@ -25,14 +26,9 @@ func (s *State) Apply(index uint64, entry []byte) {
 	s.index, s.ordinal, s.env.Budget = index, 0, s.limits.bulkBudget
 	clear(s.router.charged)
 	s.startWatch()
-	s.processDueMessages()
-	for {
-		it, ok, err := items.Next()
-		mustDecode(index, err)
-		if !ok {
-			break
-		}
-		s.applyItem(&it)
+	s.applyItems(items)
+	if s.progress.isCutShort() {
+		s.finishSkip()
 	}
 	s.applied = index
 	s.finishWatch()
@@ -49,12 +45,28 @@ func (s *State) Apply(index uint64, entry []byte) {
 			panic(fmt.Sprintf("fsm: after entry %d: %v", index, err))
 		}
 	}
+	s.progress = entryProgress{}
+}
+
+// applyItems processes the due messages and then the items, until a Skip cuts the entry short.
+func (s *State) applyItems(items command.ItemReader) {
+	for first := true; !s.progress.isCutShort(); first = false {
+		it, ok, err := items.Next()
+		mustDecode(s.index, err)
+		if first && !pausesTimers(&it) {
+			s.processDueMessages()
+		}
+		if !ok {
+			return
+		}
+		s.applyItem(&it)
+	}
 }
 
 func (s *State) applyItem(it *command.Item) {
 	switch it.Kind {
 	case command.ItemBatch:
-		if s.index == s.options.SkipEntry {
+		if s.progress.dropsBatches {
 			s.downOrigin(it.Origin)
 			break
 		}
@@ -132,6 +144,10 @@ func (s *State) applyCommands(o *origin, it *command.Item) (sizeBytes int, done 
 		s.applyCommand(o, kind, ref, payload)
 		s.dispatchScheduled()
 		s.processDueMessages()
+		s.progress.commands++
+		if s.progress.isCutShort() {
+			break
+		}
 		// A diverged state may count more work than the cluster did. It must finish the batch,
 		// because the log then has no resend that would continue it.
 		if s.env.Work >= s.limits.work && s.env.Level >= feature.Level3 && !s.diverged {
@@ -231,38 +247,4 @@ func mustDecode(index uint64, err error) {
 	if err != nil {
 		panic(fmt.Sprintf("fsm: entry %d does not decode: %v", index, err))
 	}
-}
-
-// An entry that cannot be applied stops every node, and does so again after each restart, because
-// skipping it on only one replica would cause divergence. The panic message names the command and
-// the two ways out. One is to run a version that can apply the entry on the same data directories.
-// The other is to set Options.SkipEntry on all nodes.
-//
-// Skipping an entry closes the origins whose batches it contains, as if their nodes had been lost.
-// Their clients are disconnected, and must treat unconfirmed publishes as having an unknown
-// outcome.
-
-// currentCommand identifies the command that is being applied, for panic messages.
-type currentCommand struct {
-	batch  *command.Item // nil outside a batch
-	number int           // position in the batch, from 0
-	kind   command.Kind
-}
-
-// annotatePanic adds the position of the failed command and advice for the operator to a panic.
-// Apply defers it.
-func (s *State) annotatePanic(index uint64) {
-	recovered := recover()
-	if recovered == nil {
-		return
-	}
-	if store.AsChanged(recovered) != nil {
-		panic(recovered) // caused by this node's disk, not by the entry
-	}
-	at := ""
-	if d := &s.current; d.batch != nil {
-		at = fmt.Sprintf(" at command %d (%v) of batch %d of %s, boot %d", d.number, d.kind, d.batch.Seq, d.batch.Origin.Node, d.batch.Origin.Boot)
-	}
-	panic(fmt.Sprintf("%v\n\nEntry %d of the log cannot be applied%s. No data has been lost. To see the entry, run `triagemq inspect log DIR --from %d --to %d`. "+
-		"Start a newer version on the same data directories, or see docs/operations/repair.md#skip-a-log-entry-that-cannot-be-applied for --skip-entry.", recovered, index, at, index, index))
 }

@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -14,7 +15,7 @@ import (
 // not checked before.
 func TestUnknownLevelPanics(t *testing.T) {
 	defer func() {
-		if p := recover(); p == nil || !strings.Contains(p.(string), "run the newer version again") {
+		if p := recover(); p == nil || !strings.Contains(fmt.Sprint(p), "run the newer version again") {
 			t.Errorf("panic = %v, want advice to run the newer version again", p)
 		}
 	}()

@@ -13,6 +13,9 @@ type timed interface {
 // is false if there is no such time. Continuations, the bulk work left over from earlier log
 // entries, are due immediately unless they wait for an alarm to end.
 func (s *State) NextDeadline() (millis int64, ok bool) {
+	if s.timersArePaused() {
+		return 0, false
+	}
 	for _, cont := range s.continuations {
 		if !s.waitsForAlarm(cont) {
 			return s.env.NowMillis, true
@@ -27,6 +30,9 @@ func (s *State) NextDeadline() (millis int64, ok bool) {
 
 // tick runs the continuations and fires the deadlines that have passed.
 func (s *State) tick() {
+	if s.timersArePaused() {
+		return
+	}
 	s.runContinuations(beforeDeadlines)
 	for s.env.Budget > 0 && len(s.env.Timers) > 0 && s.env.Timers[0].TimerState().DeadlineMillis <= s.env.NowMillis {
 		t := s.env.Timers[0]

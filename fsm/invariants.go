@@ -486,7 +486,7 @@ func (k *checker) checkMoves() {
 // checkDeadlines verifies that nothing is overdue, and that objects have the deadlines that they
 // need.
 func (k *checker) checkDeadlines() {
-	if millis, ok := k.s.store.NextDue(); ok && millis <= k.s.env.NowMillis && k.s.env.Budget > 0 {
+	if millis, ok := k.s.store.NextDue(); ok && millis <= k.s.env.NowMillis && k.s.env.Budget > 0 && !k.s.timersArePaused() {
 		k.Failf("a message was due at %d and is unprocessed at %d, although the entry had budget left", millis, k.s.env.NowMillis)
 	}
 	for _, ses := range k.all.sessions {

@@ -30,7 +30,7 @@ func (s *State) setLayout(next command.Layout) {
 	endsDrain := s.layout.Draining && !next.Draining
 	for _, node := range slices.Sorted(maps.Keys(s.origins)) {
 		stopsServing := s.serves(node) && (endsDrain || slices.Contains(next.Standbys, node))
-		if o := s.origins[node]; o.open && stopsServing {
+		if o := s.origins[node]; o.open && stopsServing && node != pauseOrigin {
 			s.closeOrigin(o)
 		}
 	}

@@ -274,7 +274,8 @@ var transientFields = []string{
 	"fsm.settlement.isolationMillis", "fsm.settlement.timedOut", "command.NoteAct.Ref",
 	"store.Store.frozen", "store.Store.discarded", "store.KeyIndex.dropped", "store.messageRecord.put",
 	"fsm.State.diverged", // Only an offline recovery sets it, and Refound clears it.
-	"fsm.State.exact",    // It is set only while Refound runs.
+	"fsm.State.progress",
+	"fsm.State.exact", // It is set only while Refound runs.
 }
 
 // TestEveryFieldIsClassifiedOverSeeds keeps the comparison of replicas from passing only because a

@@ -78,11 +78,13 @@ func (s *State) ClientCounters(node string) (Counters, Sizes) {
 	return Counters{}, Sizes{}
 }
 
-// Origins returns the records of all origins, sorted by node.
+// Origins returns the records of all origins, sorted by node. It leaves out that of TimerPause.
 func (s *State) Origins() []OriginInfo {
 	infos := make([]OriginInfo, 0, len(s.origins))
 	for _, node := range slices.Sorted(maps.Keys(s.origins)) {
-		infos = append(infos, s.origins[node].info())
+		if node != pauseOrigin {
+			infos = append(infos, s.origins[node].info())
+		}
 	}
 	return infos
 }

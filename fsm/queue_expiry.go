@@ -52,7 +52,7 @@ func (s *State) expiryMillis(queueTTL int64, opts *enqueueOptions) int64 {
 func (s *State) processDueMessages() {
 	for ; s.env.Budget > 0; s.env.Budget-- {
 		e, what, ok := s.store.Due(s.env.NowMillis)
-		if !ok {
+		if !ok || s.timersArePaused() {
 			return
 		}
 		s.processDue(e, what)

@@ -21,7 +21,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
-// Options configures a State. Except for SkipEntry, no option may influence the result of Apply.
+// Options configures a State. Except for Skips, no option may influence the result of Apply.
 type Options struct {
 	Chunks  store.Chunks // memory for message contents; nil means the Go heap
 	Sink    Sink         // nil discards the effects
@@ -38,9 +38,9 @@ type Options struct {
 	// store.AsChanged).
 	Damaged func(m store.Stranded, found store.Content) (content store.Content, ok bool)
 
-	// SkipEntry is the index of an entry whose batches are not applied, or 0. It must be the same
-	// on all nodes. See annotatePanic.
-	SkipEntry uint64
+	// Skips lists the entries that cannot be applied. It must be the same on all nodes that apply
+	// those entries.
+	Skips []Skip
 }
 
 // State is one replica of the broker's replicated state. It is not safe for concurrent use. The
@@ -121,6 +121,7 @@ type State struct {
 	dispatchList []*queue
 	watch        watch // node-local
 	current      currentCommand
+	progress     entryProgress
 
 	indexedChannels []*channel // channels that have an unackedIndex
 	// Total number of deliveries that timeout checks have read (for tests).

@@ -37,6 +37,7 @@ var ErrFolderInUse = errors.New("the data directory is in use by another process
 //	fence.json     why the cluster must not serve (see cluster/fence.go)
 //	promotion.json a promotion that the next start must finish (see cluster/refound)
 //	superseded-TIME/  the data of a cluster that a promotion has superseded
+//	skipped.json   the log entries that the node skips (see Skipped)
 //	reserve        space that is released when the disk is full (reserve.go)
 //	probe          written and removed by package cluster to check that the disk responds
 //

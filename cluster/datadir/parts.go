@@ -70,6 +70,10 @@ const (
 	Incoming = "incoming" // the segments of a snapshot that the node is receiving
 )
 
+// Skipped is the name of the file that lists the log entries that the node has skipped because of a
+// bug. It holds for the whole cluster, and the log cannot be replayed correctly without it.
+const Skipped = "skipped.json"
+
 // SegmentDirs returns the directories of a data directory that may hold copies of a segment.
 func SegmentDirs(path string) []string {
 	dirs := []string{filepath.Join(path, Incoming), filepath.Join(path, Streams)}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -117,7 +118,26 @@ func (d *Dir) moveParts(plan SettingAside) error {
 			return err
 		}
 	}
+	if err := d.setSkippedAside(target); err != nil {
+		return err
+	}
 	return errors.Join(SyncFolder(target), SyncFolder(d.Path))
+}
+
+// setSkippedAside puts the list of skipped entries next to the log that it belongs to. A node that
+// rejoins the same cluster keeps it too, because it may receive those entries again.
+func (d *Dir) setSkippedAside(target string) error {
+	list, err := os.ReadFile(d.File(Skipped))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if strings.HasPrefix(filepath.Base(target), SupersededPrefix) {
+		return os.Rename(d.File(Skipped), filepath.Join(target, Skipped))
+	}
+	return ReplaceFile(filepath.Join(target, Skipped), list)
 }
 
 // pruneQuarantinedDirs deletes all but the newest quarantined directories. Their names sort by

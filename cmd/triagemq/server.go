@@ -40,8 +40,8 @@ const serverDetails = `The exit code says whether a supervisor should restart th
   1    The node could not start or stop, for example because a port is in use or the data
        directory is corrupt. Restart it.
   2    The configuration is invalid. Fix it before you restart the node.
-  3    The node's disk failed or is full, or its state can no longer be trusted. The log gives
-       the reason. Restart it.
+  3    The node's disk failed or is full, it cannot apply a log entry, or its state can no
+       longer be trusted. The log gives the reason. Restart it.
   6    The node is no longer a member of its cluster. Restart it only with an empty data directory.
   130  A second signal interrupted the shutdown.
 
@@ -101,7 +101,7 @@ func runNode(in *cli.Invocation, cfg node.Config) error {
 		cfg.Probes.Answer(cfg, log)
 	}
 	for {
-		if err := offline.FinishPromotion(cfg.DataDir, log); err != nil {
+		if err := offline.FinishPromotion(cfg.DataDir, cfg.SkipEntries, log); err != nil {
 			return err
 		}
 		if err := runOnce(in, cfg, signals); err != errRestart {

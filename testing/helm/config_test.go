@@ -29,7 +29,7 @@ func TestServerAcceptsEverything(t *testing.T) {
 	check(t, "OffloadAfter", c.OffloadAfter, 9*time.Second)
 	check(t, "MemoryWatermark", c.MemoryWatermark.Share, 0.5)
 	check(t, "DiskFreeLow", c.DiskFreeLow, 0)
-	check(t, "SkipEntry", c.SkipEntry, 123456789012)
+	check(t, "SkipEntries", c.SkipEntries.String(), "123456789012")
 	check(t, "Profiles", c.Profiles, true)
 	check(t, "Backups.To", c.Backups.To, "s3://backups/mq")
 	check(t, "Backups.Every", c.Backups.Every, 6*time.Hour)

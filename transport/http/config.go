@@ -24,6 +24,9 @@ type Config struct {
 	// Manual serves the paths below /docs. It may be nil.
 	Manual nethttp.Handler
 	Logger hclog.Logger
+
+	// RepairMode refuses the requests that publish or consume messages.
+	RepairMode bool
 }
 
 // Default returns the configuration of a node with plenty of memory.

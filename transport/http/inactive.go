@@ -14,13 +14,17 @@ type siteBackend interface {
 	Connected() (bool, <-chan struct{})
 }
 
-// checkActive refuses a change on a standby or a fenced node, unless its route allows that.
+// checkActive refuses a change on a standby or a fenced node, unless its route allows that. In
+// repair mode, it refuses the requests of applications.
 func (r *request) checkActive() error {
 	if r.route.method == nethttp.MethodGet || r.route.inactiveAllowed || dryRunParam.get(r) {
 		return nil
 	}
 	if inactive := r.server.broker.Inactive(); inactive != nil {
 		return inactive
+	}
+	if r.route.forClients && r.server.cfg.RepairMode {
+		return &apiError{status: nethttp.StatusServiceUnavailable, code: "repair_mode", reason: broker.ErrRepairMode.Error()}
 	}
 	return nil
 }

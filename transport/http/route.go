@@ -37,6 +37,8 @@ type route struct {
 	auditOptional bool
 	// inactiveAllowed lets a request other than GET run on a standby or a fenced node.
 	inactiveAllowed bool
+	// forClients marks a request that publishes or consumes messages.
+	forClients bool
 	// leaderless keeps the request from waiting for a leader.
 	leaderless bool
 }
@@ -80,7 +82,7 @@ func checkRoute(path string, role roleCheck, h handler) route {
 // messageRoute declares a route that publishes or consumes messages. As over AMQP, that is not
 // audited.
 func messageRoute(path string, role roleCheck, h handler) route {
-	return route{method: nethttp.MethodPost, path: path, role: role, handle: h, unaudited: true, pool: messagePool}
+	return route{method: nethttp.MethodPost, path: path, role: role, handle: h, unaudited: true, forClients: true, pool: messagePool}
 }
 
 // public declares a route that needs no login. It cannot be audited, because it has no user.

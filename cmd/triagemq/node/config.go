@@ -15,6 +15,7 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/cmd/triagemq/flags"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/transport/amqp"
 	"github.com/triagemq/triagemq/transport/text"
@@ -57,7 +58,8 @@ type Config struct {
 	LoadDefinitions  string        // --load-definitions; a file, a directory, or empty
 	LogLevel         string        // --log-level
 	LogFormat        string        // --log-format
-	SkipEntry        uint64        // --skip-entry; the index of a log entry that no node can apply
+	SkipEntries      skip.List     // --skip-entry; the log entries that no node can apply
+	RepairMode       bool          // --repair-mode
 	LogStore         string        // --log-store
 	DeadServerAfter  time.Duration // --dead-server-after; 0 means never
 	StandbyLogSize   int64         // --standby-log-size, in bytes
@@ -196,7 +198,10 @@ func (c *Config) register(fs *flag.FlagSet) {
 	fs.StringVar(&c.DefaultUser, "default-user", c.DefaultUser, "`name` of the administrator that is created in a new cluster; the user guest can log in only from loopback")
 	fs.StringVar(&c.DefaultPass, "default-pass", c.DefaultPass, "`password` for --default-user; both settings are ignored once the cluster has users")
 	fs.StringVar(&c.LoadDefinitions, "load-definitions", c.LoadDefinitions, "`path` of a definitions file in RabbitMQ's export format, or of a directory of such files, to import before the node accepts clients. The cluster imports the same content only once. --default-user is created only if the definitions contain no users")
-	fs.Uint64Var(&c.SkipEntry, "skip-entry", c.SkipEntry, "`index` of a Raft log entry to skip because no node can apply it; set the same value on all nodes. The entry's operations are discarded, and the clients that sent them are disconnected")
+	fs.Var(&c.SkipEntries, "skip-entry", "Raft log `entries` to skip because no node can apply them, as the node's error names them; "+
+		"can be repeated or separated by commas. Set the same values on all nodes. A node remembers the entries that it has skipped")
+	fs.BoolVar(&c.RepairMode, "repair-mode", c.RepairMode, "serve no clients and run no timers, "+
+		"so that you can remove a message or a queue that crashes the nodes; set it on all nodes")
 	fs.StringVar(&c.LogLevel, "log-level", c.LogLevel, "lowest `level` to log: trace, debug, info, warn or error")
 	fs.StringVar(&c.LogFormat, "log-format", c.LogFormat, "`format` of the log on standard error: text, or json for one JSON object per line")
 	fs.StringVar(&c.LogStore, "log-store", c.LogStore, "storage `engine` for the Raft log: wal or boltdb; it cannot be changed for an existing data directory")

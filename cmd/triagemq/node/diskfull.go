@@ -37,7 +37,7 @@ func (n *Node) adviseAtStart(full error) error {
 		return n.adviseWithoutSizes(full)
 	}
 	defer lock.Close()
-	sizes, err := discard.Survey(n.cfg.DataDir, n.cfg.SkipEntry)
+	sizes, err := discard.Survey(n.cfg.DataDir, n.cfg.SkipEntries)
 	if err != nil {
 		return n.adviseWithoutSizes(full)
 	}

@@ -21,7 +21,7 @@ func FlagGroups() []flags.Group {
 		flags.NewGroup("Memory and disk", "memory-watermark offload-after disk-free-low log-store stream-replay-rate compaction-rate"),
 		flags.NewGroup("Backups", "backup-to backup-every backup-keep backup-recipient"),
 		flags.NewGroup("Failure detection and recovery", "heartbeat-timeout election-timeout lease-timeout log-write-bound on-damage "+
-			"skip-entry"),
+			"skip-entry repair-mode"),
 		flags.NewGroup("Logging and profiling", "log-level log-format pprof"),
 	}
 }

@@ -94,7 +94,7 @@ func (n *Node) newKafka() *kafka.Server {
 	// The AMQP server and the group are created later.
 	c.OtherConnections = func() int { return n.amqp.ConnectionCount() }
 	c.ClusterID = func() string { return n.group.Cluster() }
-	c.Ready, c.Logger = n.definitions.admitsClients, n.log.Named("kafka")
+	c.Ready, c.Logger = n.admitsClients, n.log.Named("kafka")
 	return kafka.New(c, n.broker)
 }
 

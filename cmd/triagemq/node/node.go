@@ -31,6 +31,7 @@ import (
 	"github.com/triagemq/triagemq/cluster/storage"
 	"github.com/triagemq/triagemq/cmd/triagemq/flags"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/discard"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/transport/amqp"
@@ -62,6 +63,9 @@ type Node struct {
 	draining  atomic.Bool      // Close has been called, so the readiness probe fails.
 	exiting   sync.Once        // lets only the first fatal error be reported
 	discarded []fsm.ObjectName // streams named in a run of triagemq discard-stream
+
+	skips   skip.Plan     // used only by the goroutine that applies entries, once the log is open
+	skipped chan struct{} // signals that an entry was skipped; capacity 1
 
 	definitions *definitions
 	failed      chan struct{} // closed after failure is set
@@ -99,6 +103,12 @@ func Open(cfg Config) (n *Node, err error) {
 	if n.discarded, err = discard.Listed(cfg.DataDir); err != nil {
 		return n, err
 	}
+	if n.skips, err = skip.Load(cfg.DataDir, cfg.SkipEntries); errors.Is(err, skip.ErrMistaken) {
+		return n, configError(err)
+	} else if err != nil {
+		return n, err
+	}
+	n.skipped = make(chan struct{}, 1)
 	//  1. Create the broker's state machine. The log is replayed into it as soon as the Raft group
 	//     opens.
 	if n.broker, err = broker.New(n.brokerConfig()); err != nil {
@@ -124,7 +134,7 @@ func Open(cfg Config) (n *Node, err error) {
 	cfg.Probes.stop()
 	// Bind the AMQP addresses without serving yet. If one is in use, the node fails before it
 	// touches its data.
-	n.amqp = amqp.New(n.amqpConfig(), gatedAMQPBroker{amqp.ForNode(n.broker), n.definitions})
+	n.amqp = amqp.New(n.amqpConfig(), n.amqpBroker())
 	if err = n.amqp.Bind(cfg.AMQPAddr, nil); err != nil {
 		return n, fmt.Errorf("--amqp-addr: %w", err)
 	}
@@ -143,7 +153,7 @@ func Open(cfg Config) (n *Node, err error) {
 	n.cfg.AMQPAddr, n.cfg.HTTPAddr = withPort(cfg.AMQPAddr, n.AMQPAddr()), withPort(cfg.HTTPAddr, n.HTTPAddr())
 	//  3. Open the replicated log: the data directory, the peer port, gossip and Raft. Entries are
 	//     applied from here on.
-	if n.group, err = cluster.Open(n.clusterConfig(), n.broker); err != nil {
+	if n.group, err = cluster.Open(n.clusterConfig(), skippingMachine{n.broker, n}); err != nil {
 		if errors.Is(err, datadir.ErrOtherNode) {
 			err = configError(err)
 		}
@@ -161,6 +171,7 @@ func Open(cfg Config) (n *Node, err error) {
 	})
 	n.wg.Go(func() { n.tokens.Run(ctx) }) // It saves keys in the data directory, which is now locked.
 	n.wg.Go(func() { watchMappings(ctx, machine, n.log) })
+	n.wg.Go(func() { n.snapshotAfterSkips(ctx) })
 	n.startBackups()
 	if cfg.ClusterSecretFile != "" || cfg.PeerTLSCert != "" {
 		n.wg.Go(func() { cfg.trustReloader(n.trust).watch(ctx, n.log.Named("trust")) })
@@ -168,7 +179,9 @@ func Open(cfg Config) (n *Node, err error) {
 	if cfg.servesTLS() {
 		n.wg.Go(func() { cfg.listenerReloader(&n.certs).watch(ctx, n.log.Named("tls")) })
 	}
-	if cfg.LoadDefinitions != "" {
+	if cfg.RepairMode {
+		n.log.Warn("this node is in repair mode; it serves only the management API", "see", skip.Procedure)
+	} else if cfg.LoadDefinitions != "" {
 		n.wg.Go(func() {
 			if n.failure = n.loadDefinitions(ctx); n.failure != nil {
 				close(n.failed)
@@ -356,7 +369,8 @@ func (n *Node) brokerConfig() broker.Config {
 	c.Backlog = backlog.PolicyFor(n.cfg.OffloadAfter, c.MemoryWatermark.Of(n.budget.limitBytes))
 	c.Logger, c.Fatal = n.log.Named("broker"), n.fatal
 	c.Discarded, c.DiscardedGone = n.discarded, n.clearDiscarded
-	c.SkipEntry, c.Certificates = n.cfg.SkipEntry, n.cfg.certificates
+	c.Skips, c.RepairMode = n.skips.Skips(), n.cfg.RepairMode
+	c.Certificates = n.cfg.certificates
 	c.ZoneData, c.Tokens = zonedata.System().Status, n.tokens
 	c.Backups = n.backupStatus
 	return c
@@ -407,7 +421,7 @@ func (n *Node) httpConfig() http.Config {
 	c.MessageBytesMax = min(c.MessageBytesMax, n.budget.messageBytesMax)
 	c.BodyBytesMax, c.Profiles = n.budget.httpBytes, n.cfg.Profiles
 	c.Logger, c.Topics = n.log.Named("http"), n.newTopics()
-	c.Manual = n.cfg.Manual
+	c.Manual, c.RepairMode = n.cfg.Manual, n.cfg.RepairMode
 	if n.sqs != nil {
 		c.Collectors = append(c.Collectors, n.sqs)
 	}

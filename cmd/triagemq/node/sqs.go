@@ -17,7 +17,7 @@ func (n *Node) newSQS() *sqs.Server {
 
 func (n *Node) sqsConfig() sqs.Config {
 	c := sqs.Default()
-	c.BodyBytesMax, c.Ready, c.Logger = n.budget.httpBytes, n.definitions.admitsClients, n.log.Named("sqs")
+	c.BodyBytesMax, c.Ready, c.Logger = n.budget.httpBytes, n.admitsClients, n.log.Named("sqs")
 	return c
 }
 

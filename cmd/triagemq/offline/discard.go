@@ -41,7 +41,7 @@ func discardStreams(in *cli.Invocation) error {
 	fs := in.Flags()
 	dir := fs.String("data-dir", "", "data `directory` of the stopped node")
 	vhost := fs.String("vhost", "/", "`name` of the virtual host of the streams")
-	skipEntry := fs.Uint64("skip-entry", 0, "the `index` that the node skips, if it runs with --skip-entry")
+	skips := skipFlag(fs)
 	confirmed := fs.Bool(confirmation, false, "discard the streams; without this flag, nothing is changed")
 	names, err := in.Parse(fs, 0, math.MaxInt)
 	if err != nil {
@@ -55,7 +55,7 @@ func discardStreams(in *cli.Invocation) error {
 		return err
 	}
 	defer lock.Close()
-	sizes, err := discard.Survey(*dir, *skipEntry)
+	sizes, err := discard.Survey(*dir, *skips)
 	if err != nil {
 		return fmt.Errorf("nothing was changed, because the log cannot be replayed: %w", err)
 	}

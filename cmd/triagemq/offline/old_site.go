@@ -16,6 +16,7 @@ import (
 	"github.com/triagemq/triagemq/cluster/inspect"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/forkcopy"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 )
@@ -30,17 +31,23 @@ type oldSite struct {
 }
 
 // loadOldSite loads a snapshot and replays the log. It writes nothing to dir.
-func loadOldSite(ctx context.Context, dir string, fork replicated.Fork, warnings io.Writer) (*oldSite, error) {
+func loadOldSite(
+	ctx context.Context, dir string, fork replicated.Fork, requested skip.List, warnings io.Writer,
+) (*oldSite, error) {
 	folder, err := inspect.ReadFolder(dir, false)
 	if err != nil {
 		return nil, err
 	}
-	return loadOldFolder(ctx, &folder, fork, warnings)
+	return loadOldFolder(ctx, &folder, fork, requested, warnings)
 }
 
 func loadOldFolder(
-	ctx context.Context, folder *inspect.Folder, fork replicated.Fork, warnings io.Writer,
+	ctx context.Context, folder *inspect.Folder, fork replicated.Fork, requested skip.List, warnings io.Writer,
 ) (*oldSite, error) {
+	skips, err := skip.Load(folder.Path, requested)
+	if err != nil {
+		return nil, err
+	}
 	scratch, err := os.MkdirTemp("", "triagemq-copy-")
 	if err != nil {
 		return nil, err
@@ -50,9 +57,9 @@ func loadOldFolder(
 	})
 	chunks.SetHeadroom(contentBytesMax)
 	segments := newSegmentFiles(scratch)
-	options := fsm.Options{Chunks: chunks, Streams: segments}
+	options := fsm.Options{Chunks: chunks, Streams: segments, Skips: skips.Skips()}
 	o := &oldSite{scratch: scratch}
-	o.replica = &replica{state: fsm.New(options), files: new(backlog.Files), segments: segments}
+	o.replica = &replica{state: fsm.New(options), files: new(backlog.Files), segments: segments, skips: skips}
 	o.Shared, o.SegmentPath = lastSharedIndex(folder, fork), segments.path
 	err = o.restore(folder, options)
 	if err == nil {

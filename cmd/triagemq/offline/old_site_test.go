@@ -117,7 +117,7 @@ func TestTheReplayReportsALogThatEndsEarly(t *testing.T) {
 		{"entries of an earlier leader", oldLog{first: 1, terms: []uint64{1, 1, 1, 1}}, 3, 3, false, "never committed"},
 	} {
 		folder := c.log.write(t)
-		old := must(loadOldFolder(t.Context(), folder, fork, io.Discard))(t)
+		old := must(loadOldFolder(t.Context(), folder, fork, nil, io.Discard))(t)
 		if old.Shared != c.shared {
 			t.Errorf("%s: the last shared entry is %d, want %d", c.name, old.Shared, c.shared)
 		}
@@ -138,7 +138,7 @@ func TestAnInterruptEndsTheReplay(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	folder := oldLog{first: 1, terms: []uint64{1}, commands: map[uint64][]byte{1: entries()[0]}}.write(t)
-	_, err := loadOldFolder(ctx, folder, replicated.Fork{Index: 1, Term: 1}, io.Discard)
+	_, err := loadOldFolder(ctx, folder, replicated.Fork{Index: 1, Term: 1}, nil, io.Discard)
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("the error is %v, want %v", err, context.Canceled)
 	}

@@ -7,15 +7,23 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/cluster/refound"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
 )
 
 // FinishPromotion turns a standby into the first node of a new cluster, if an operator has promoted
-// it. A server calls it before every start.
-func FinishPromotion(dataDir string, log hclog.Logger) error {
+// it. A server calls it before every start, with its --skip-entry.
+func FinishPromotion(dataDir string, requested skip.List, log hclog.Logger) error {
+	if !refound.HasPromotion(dataDir) {
+		return nil
+	}
+	skips, err := skip.Load(dataDir, requested)
+	if err != nil {
+		return err
+	}
 	var used *salvager
-	err := refound.FinishPromotion(refound.Config{DataDir: dataDir, Logger: log}, func(p refound.Promotion) refound.Replica {
+	err = refound.FinishPromotion(refound.Config{DataDir: dataDir, Logger: log}, func(p refound.Promotion) refound.Replica {
 		warnings := log.StandardWriter(&hclog.StandardLoggerOptions{ForceLevel: hclog.Warn})
-		used = newSalvager(dataDir, warnings)
+		used = newSalvager(dataDir, skips, warnings)
 		used.fence = tokenFloor{warnings: warnings}
 		return &promotedReplica{salvager: used, promotion: p}
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
 	"github.com/triagemq/triagemq/cmd/triagemq/flags"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
 )
 
 const confirmation = "yes-i-may-lose-data"
@@ -54,6 +55,7 @@ func recoverQuorum(in *cli.Invocation) error {
 	address := peerFlags(fs, "", "`host:port` of the node's peer listener; by default its address in the old cluster")
 	confirmed := fs.Bool(confirmation, false, "perform the recovery; without this flag, nothing is changed")
 	fence := tokenFloorFlag(fs, in.Stderr)
+	requested := skipFlag(fs)
 	asJSON := fs.Bool("json", false, "print the result as JSON")
 	if _, err := in.Parse(fs, 0, 0); err != nil {
 		return err
@@ -73,7 +75,11 @@ func recoverQuorum(in *cli.Invocation) error {
 	if !*confirmed {
 		return previewRecovery(in, *dir)
 	}
-	m := newSalvager(*dir, in.Stderr)
+	skips, err := skip.Load(*dir, *requested)
+	if err != nil {
+		return withRefusalCode(err)
+	}
+	m := newSalvager(*dir, skips, in.Stderr)
 	m.fence = *fence
 	done, err := refound.Recover(refound.Config{DataDir: *dir, NodeID: *name, PeerAddr: peer, Logger: logger(in), EvenAlone: hasCorruptFiles(*dir)}, m)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -17,6 +18,7 @@ import (
 	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/cluster/refound"
 	"github.com/triagemq/triagemq/cluster/storage"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 )
@@ -27,6 +29,7 @@ type replica struct {
 	files    *backlog.Files
 	segments *segmentFiles
 	fence    tokenFloor
+	skips    skip.Plan // those of the state's options
 
 	onlyVHost string // the only virtual host that Refound keeps, or "" for all
 
@@ -36,6 +39,14 @@ type replica struct {
 var _ refound.Replica = (*replica)(nil)
 
 func (r *replica) options() fsm.Options { return fsm.Options{Chunks: arena.New(), Streams: r.segments} }
+
+// skipFlag registers --skip-entry for a command that replays a log.
+func skipFlag(fs *flag.FlagSet) *skip.List {
+	requested := new(skip.List)
+	fs.Var(requested, "skip-entry", "log `entries` to skip because they cannot be applied, as the error names them; can be repeated. "+
+		"The entries that the node has already skipped need no flag")
+	return requested
+}
 
 // newReplica returns an empty replica. dataDir is needed only if it appends to streams.
 func newReplica(dataDir string) *replica {
@@ -116,13 +127,16 @@ type syncedFile struct{ storage.File }
 func (f syncedFile) Close() error { return errors.Join(f.Sync(), f.File.Close()) }
 
 // Apply implements refound.Replica. It turns a panic of the state machine into an error. The state
-// machine panics on an entry that is corrupt or comes from a newer version.
+// machine panics on an entry that is corrupt, comes from a newer version or runs into a bug.
 func (r *replica) Apply(index, _ uint64, entry []byte) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("entry %d cannot be applied: %v", index, p)
+			err = skip.OfflineError(index, p)
 		}
 	}()
+	if err := r.skips.Check(index); err != nil {
+		return err
+	}
 	r.state.Apply(index, entry)
 	return r.segments.err
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
 	"github.com/triagemq/triagemq/cmd/triagemq/flags"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
 	"github.com/triagemq/triagemq/cmd/triagemq/node"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/stream"
@@ -210,7 +211,7 @@ func logger(in *cli.Invocation) hclog.Logger {
 // withRefusalCode adds the exit code exit.Refused to an error that means that the data directory is
 // unsuitable.
 func withRefusalCode(err error) error {
-	for _, refusal := range []error{refound.ErrNotEmpty, datadir.ErrFolderInUse, refound.ErrNothingToRecover, datadir.ErrRefounding} {
+	for _, refusal := range []error{refound.ErrNotEmpty, datadir.ErrFolderInUse, refound.ErrNothingToRecover, datadir.ErrRefounding, skip.ErrMistaken} {
 		if errors.Is(err, refusal) {
 			return &exit.Error{Code: exit.Refused, Err: err}
 		}

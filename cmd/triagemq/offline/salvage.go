@@ -13,6 +13,7 @@ import (
 	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/cluster/refound"
 	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -43,14 +44,14 @@ type salvager struct {
 // recovery may replay much more of the log than a node would.
 const contentBytesMax = 128 << 20
 
-func newSalvager(dataDir string, report io.Writer) *salvager {
+func newSalvager(dataDir string, skips skip.Plan, report io.Writer) *salvager {
 	marker := rand.Text()
 	s := &salvager{dataDir: dataDir, scratch: filepath.Join(dataDir, refound.Scratch), report: report, marker: []byte(marker), reportedMarker: []byte(marker + "!")}
 	chunks := arena.NewSpill(dataDir, func(err error) { output.Printf(report, "WARNING: keeping all messages in memory: %v\n", err) })
 	chunks.SetHeadroom(contentBytesMax)
 	segments := newSegmentFiles(dataDir)
-	s.options = fsm.Options{Chunks: chunks, Damaged: s.placeholder, Streams: placeholderSink{segments, s.marker}}
-	s.replica = &replica{state: fsm.New(s.options), files: new(backlog.Files), segments: segments}
+	s.options = fsm.Options{Chunks: chunks, Damaged: s.placeholder, Streams: placeholderSink{segments, s.marker}, Skips: skips.Skips()}
+	s.replica = &replica{state: fsm.New(s.options), files: new(backlog.Files), segments: segments, skips: skips}
 	return s
 }
 

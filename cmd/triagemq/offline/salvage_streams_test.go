@@ -22,6 +22,7 @@ import (
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cluster/inspect"
 	"github.com/triagemq/triagemq/cluster/refound"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
@@ -201,11 +202,11 @@ func TestInterruptedRecoveryKeepsStreams(t *testing.T) {
 		cfg := refound.Config{DataDir: dir, EvenAlone: true, Logger: hclog.NewNullLogger(), AfterStep: func(step string) error {
 			return map[string]error{last: interrupted}[step]
 		}}
-		if _, err := refound.Recover(cfg, newSalvager(dir, io.Discard)); !errors.Is(err, interrupted) {
+		if _, err := refound.Recover(cfg, newSalvager(dir, skip.Plan{}, io.Discard)); !errors.Is(err, interrupted) {
 			t.Fatalf("a recovery that stops after %q = %v, want the interruption", last, err)
 		}
 		cfg.AfterStep = nil
-		done, err := refound.Recover(cfg, newSalvager(dir, io.Discard))
+		done, err := refound.Recover(cfg, newSalvager(dir, skip.Plan{}, io.Discard))
 		f.check(err)
 		if got := f.offsetsIn(f.load(dir)); !slices.Equal(got, span(1, streamLength)) || !maps.Equal(f.segmentsBelow(done.Aside), before) {
 			t.Errorf("interrupted after %q: the stream has the offsets %v; want all but 0, and unchanged old files", last, got)
@@ -215,7 +216,7 @@ func TestInterruptedRecoveryKeepsStreams(t *testing.T) {
 
 // replay recovers the fixture's last snapshot, which has the given files, and the log after it.
 func (f *fixture) replay(folder datafile.Folder) (offsets []int, losses []streamLoss) {
-	m := newSalvager(f.TempDir(), io.Discard)
+	m := newSalvager(f.TempDir(), skip.Plan{}, io.Discard)
 	f.check(m.Restore(bytes.NewReader(f.snapshot), folder))
 	for _, entry := range f.log {
 		f.check(m.Apply(m.state.Applied()+1, 1, entry))

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/broker/datafile"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
@@ -156,7 +157,7 @@ func (n deliveredNumbers) Emit(e *fsm.Effect) {
 
 // recover runs a recovery, and returns its report and the messages that the new cluster delivers.
 func (f *fixture) recover() (lossReport, deliveredNumbers) {
-	m := newSalvager(f.TempDir(), io.Discard)
+	m := newSalvager(f.TempDir(), skip.Plan{}, io.Discard)
 	f.check(m.Restore(bytes.NewReader(f.snapshot), f.r.files.Folder()))
 	for _, entry := range f.log {
 		f.check(m.Apply(m.state.Applied()+1, 1, entry))

@@ -43,6 +43,7 @@ func standbyCopy(in *cli.Invocation) error {
 	fs := in.Flags()
 	openTarget := in.ImportTargetFlags(fs)
 	dataDir := fs.String("data-dir", "", "the data `directory` of a node of the old site")
+	skips := skipFlag(fs)
 	dryRun := fs.Bool("dry-run", false, "show what would be copied, and change nothing")
 	if _, err := in.Parse(fs, 0, 0); err != nil {
 		return err
@@ -75,7 +76,7 @@ func standbyCopy(in *cli.Invocation) error {
 	}
 	defer destination.Close()
 	warnUnlessAdministrator(destination, in.Stderr)
-	old, err := loadOldSite(ctx, dir, fork, in.Stderr)
+	old, err := loadOldSite(ctx, dir, fork, *skips, in.Stderr)
 	if err != nil {
 		return withCorruptionCode(dir, err)
 	}

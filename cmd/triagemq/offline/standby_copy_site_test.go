@@ -19,6 +19,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/forkcopy"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/importer"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
@@ -84,7 +85,7 @@ func (s *testSite) split() *testSite {
 	check(s.t, os.CopyFS(twin.dir, os.DirFS(s.dir)))
 	folder := must(inspect.ReadFolder(s.dataDir(), false))(s.t)
 	twin.fork = replicated.Fork{Cluster: folder.Cluster, Index: folder.Last.Index, Term: folder.Last.Term}
-	old := must(loadOldSite(s.ctx, s.dataDir(), twin.fork, io.Discard))(s.t)
+	old := must(loadOldSite(s.ctx, s.dataDir(), twin.fork, nil, io.Discard))(s.t)
 	twin.fork.ClockMillis = old.State.NowMillis()
 	old.close()
 	s.start()
@@ -129,16 +130,16 @@ func (s *testSite) list(queue, filters string) []listedMessage {
 }
 
 // loader loads the state of an old site.
-type loader func(ctx context.Context, dir string, fork replicated.Fork, warnings io.Writer) (*oldSite, error)
+type loader func(ctx context.Context, dir string, fork replicated.Fork, _ skip.List, warnings io.Writer) (*oldSite, error)
 
 // loadCompacted loads an old site from its last snapshot, as if it had no earlier one.
-func loadCompacted(ctx context.Context, dir string, fork replicated.Fork, warnings io.Writer) (*oldSite, error) {
+func loadCompacted(ctx context.Context, dir string, fork replicated.Fork, _ skip.List, warnings io.Writer) (*oldSite, error) {
 	folder, err := inspect.ReadFolder(dir, false)
 	if err != nil {
 		return nil, err
 	}
 	folder.Snapshots, folder.Log.First = folder.Snapshots[:1], max(folder.Log.First, 2)
-	return loadOldFolder(ctx, &folder, fork, warnings)
+	return loadOldFolder(ctx, &folder, fork, nil, warnings)
 }
 
 func (s *testSite) takeSnapshot() { s.call(http.MethodGet, "backup", "", nil) }
@@ -151,7 +152,7 @@ func (s *testSite) copyFrom(from *testSite, load loader) (code int, output strin
 		if _, err := in.Parse(fs, 0, 0); err != nil {
 			return err
 		}
-		old := must(load(s.ctx, from.dataDir(), s.fork, in.Stderr))(s.t)
+		old := must(load(s.ctx, from.dataDir(), s.fork, nil, in.Stderr))(s.t)
 		defer old.close()
 		check(s.t, old.endsEarly)
 		target := must(openTarget())(s.t)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/inspect"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
 	"github.com/triagemq/triagemq/fsm"
 )
 
@@ -129,10 +130,10 @@ func TestCopyFromASnapshotAfterTheFork(t *testing.T) {
 	west.expectQueue("ordered", "shared", "new")
 
 	// The restart of the old site began a new term, and no entry of the fork's term is left.
-	loadDisputed := func(ctx context.Context, dir string, fork replicated.Fork, warnings io.Writer) (*oldSite, error) {
+	loadDisputed := func(ctx context.Context, dir string, fork replicated.Fork, _ skip.List, warnings io.Writer) (*oldSite, error) {
 		folder := must(inspect.ReadFolder(dir, false))(t)
 		folder.Snapshots, folder.Log.First = folder.Snapshots[:1], folder.Snapshots[0].Index
-		return loadOldFolder(ctx, &folder, fork, warnings)
+		return loadOldFolder(ctx, &folder, fork, nil, warnings)
 	}
 	west.call(http.MethodDelete, "queues/%2F/standby-copy."+west.fork.Cluster, "", nil)
 	west.expectCopy(east, loadDisputed, 0, "Copied 4 messages.", "Possible duplicates: 2.")

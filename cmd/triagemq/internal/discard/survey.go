@@ -8,6 +8,7 @@ import (
 	"github.com/triagemq/triagemq/broker/arena"
 	"github.com/triagemq/triagemq/broker/backlog"
 	"github.com/triagemq/triagemq/cluster/inspect"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
@@ -23,12 +24,16 @@ const (
 
 // Survey returns the streams that a node would store while it replays its log, each with its
 // largest size. That includes streams that a later entry deletes. It changes nothing in the data
-// directory, which the caller must have locked. skipEntry is the node's --skip-entry.
-func Survey(dataDir string, skipEntry uint64) (Sizes, error) {
+// directory, which the caller must have locked. requested is the value of --skip-entry.
+func Survey(dataDir string, requested skip.List) (Sizes, error) {
+	skips, err := skip.Load(dataDir, requested)
+	if err != nil {
+		return nil, err
+	}
 	chunks := arena.NewSpill(dataDir, func(error) {}) // On a full disk, the contents stay in memory.
 	chunks.SetHeadroom(contentBytesMax)
 	s := &surveyor{names: map[uint64]fsm.ObjectName{}, sizes: Sizes{}}
-	options := fsm.Options{Chunks: chunks, Streams: s, SkipEntry: skipEntry}
+	options := fsm.Options{Chunks: chunks, Streams: s, Skips: skips.Skips()}
 	s.state = fsm.New(options)
 	files := new(backlog.Files)
 	defer func() {
@@ -49,7 +54,7 @@ func Survey(dataDir string, skipEntry uint64) (Sizes, error) {
 		s.Publish(v)
 	}
 	next := info.Index + 1
-	_, err := inspect.ReadLog(dataDir, next, math.MaxUint64, func(e *inspect.Entry) error {
+	_, err = inspect.ReadLog(dataDir, next, math.MaxUint64, func(e *inspect.Entry) error {
 		if e.Index != next {
 			return errors.Join(fmt.Errorf("entry %d is neither in the log nor in a snapshot", next), noSnapshot)
 		}
@@ -72,7 +77,7 @@ func (s *surveyor) apply(e *inspect.Entry) (err error) {
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("entry %d cannot be applied: %v", e.Index, p)
+			err = skip.OfflineError(e.Index, p)
 		}
 	}()
 	return backlog.Reading(func() error {

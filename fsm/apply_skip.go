@@ -1,0 +1,160 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// An entry that cannot be applied stops every node, and does so again after each restart, because
+// skipping it on only one replica would cause divergence. There are two ways out. One is to run a
+// version that can apply the entry. The other is to give all nodes the same Skip.
+//
+// A node confirms a command as soon as it has applied it, so the commands before the one that fails
+// may have been confirmed, and a Skip keeps them. Nothing after that point has been confirmed. The
+// entries that follow it in the log are likely to run into the same bug, so a Skip disarms them
+// too: it closes all origins, as if their nodes had been lost, and it pauses the timers.
+
+// Skip names a log entry that is not applied, or only in part.
+type Skip struct {
+	Index uint64
+	Keep  uint32 // number of commands at the start of the entry that are still applied
+	// IndexOnly means that the operator gave no Keep. That is the only form that versions without
+	// feature.SkipsPauseTimers accept, so below that level it must act as it does there: only the
+	// entry's batches are dropped, and only their origins are closed.
+	IndexOnly bool
+}
+
+// String returns the form INDEX or INDEX:KEEP.
+func (k Skip) String() string {
+	if k.IndexOnly {
+		return strconv.FormatUint(k.Index, 10)
+	}
+	return fmt.Sprintf("%d:%d", k.Index, k.Keep)
+}
+
+// MarshalText implements encoding.TextMarshaler.
+func (k Skip) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
+
+// UnmarshalText parses the result of String.
+func (k *Skip) UnmarshalText(text []byte) error {
+	indexText, keepText, hasKeep := strings.Cut(string(text), ":")
+	if !hasKeep {
+		keepText = "0"
+	}
+	index, indexErr := strconv.ParseUint(indexText, 10, 64)
+	keep, keepErr := strconv.ParseUint(keepText, 10, 32)
+	if indexErr != nil || keepErr != nil {
+		return errors.New("expected a whole number such as 1234, or the value that the node's error names, such as 1234:2")
+	}
+	*k = Skip{Index: index, Keep: uint32(keep), IndexOnly: !hasKeep}
+	return nil
+}
+
+// entryProgress is how far the entry that is being applied has come, and how far it may go.
+type entryProgress struct {
+	commands     uint32 // commands that have been applied completely
+	commandsMax  uint32 // Skip.Keep, or math.MaxUint32 if the entry is not cut short
+	dropsBatches bool   // see Skip.IndexOnly
+}
+
+func (p *entryProgress) isCutShort() bool { return p.commands == p.commandsMax }
+
+// startProgress looks an entry up in Options.Skips.
+func (s *State) startProgress(index uint64) entryProgress {
+	for _, skip := range s.options.Skips {
+		switch {
+		case skip.Index != index:
+		case skip.IndexOnly && s.env.Level < feature.SkipsPauseTimers:
+			return entryProgress{commandsMax: math.MaxUint32, dropsBatches: true}
+		default:
+			return entryProgress{commandsMax: skip.Keep}
+		}
+	}
+	return entryProgress{commandsMax: math.MaxUint32}
+}
+
+// finishSkip ends an entry that was cut short.
+func (s *State) finishSkip() {
+	for _, o := range s.sortedOrigins() {
+		s.downOrigin(o.name())
+	}
+	pause, _ := s.TimerPause()
+	s.openOrigin(pause)
+	s.dispatchScheduled()
+}
+
+// pauseOrigin is a reserved origin, like RunOrigin. While it is open, the timers are paused. No
+// message expires or becomes due, no deadline fires and no continuation runs. The clock still
+// advances, so what is published meanwhile gets the right times.
+//
+// A Skip or an OriginOpen item begins the pause, and an OriginDown item ends it. An origin is used
+// because the log and the snapshots of every feature level can hold one.
+const pauseOrigin = "timers-paused"
+
+// TimerPause reports whether the timers are paused. If they are, an OriginDown item for the origin
+// resumes them. Otherwise an OriginOpen item for it pauses them. As the first item of an entry, it
+// takes effect before that entry runs any timer.
+func (s *State) TimerPause() (origin command.Origin, paused bool) {
+	o, _ := s.Origin(pauseOrigin)
+	if o.Open {
+		return o.Origin, true
+	}
+	return command.Origin{Node: pauseOrigin, Boot: o.Boot + 1}, false
+}
+
+func (s *State) timersArePaused() bool {
+	o := s.origins[pauseOrigin]
+	return o != nil && o.open
+}
+
+func pausesTimers(it *command.Item) bool {
+	return it.Kind == command.ItemOriginOpen && it.Origin.Node == pauseOrigin
+}
+
+// EntryError is the value with which Apply panics if it cannot apply an entry.
+type EntryError struct {
+	// Skip gets past the failure, and keeps everything that may have been confirmed.
+	Skip Skip
+	// Skipped means that the entry failed although it was skipped, so Skip does not help.
+	Skipped bool
+	Command string // describes the command that failed; empty if the failure was outside a batch
+	Cause   any    // the value of the original panic
+}
+
+func (e *EntryError) Error() string {
+	at := " outside a client's command, for example in a timer"
+	if e.Command != "" {
+		at = " at " + e.Command
+	}
+	return fmt.Sprintf("Entry %d of the log cannot be applied%s: %v", e.Skip.Index, at, e.Cause)
+}
+
+// currentCommand identifies the command that is being applied.
+type currentCommand struct {
+	batch  *command.Item // nil outside a batch
+	number int           // position in the batch, from 0
+	kind   command.Kind
+}
+
+// annotatePanic turns a panic into an EntryError. Apply defers it.
+func (s *State) annotatePanic(index uint64) {
+	recovered := recover()
+	if recovered == nil {
+		return
+	}
+	if store.AsChanged(recovered) != nil {
+		panic(recovered) // caused by this node's disk, not by the entry
+	}
+	e := &EntryError{Skip: Skip{Index: index, Keep: s.progress.commands}, Skipped: s.progress.isCutShort(), Cause: recovered}
+	if d := &s.current; d.batch != nil {
+		e.Command = fmt.Sprintf("command %d (%v) of batch %d of %s, boot %d", d.number, d.kind, d.batch.Seq, d.batch.Origin.Node, d.batch.Origin.Boot)
+	}
+	panic(e)
+}

@@ -140,7 +140,7 @@ func (s *State) applyCommands(o *origin, it *command.Item) (sizeBytes int, done 
 			continue
 		}
 		sizeBytes += size
-		s.current.kind = kind
+		s.current.kind, s.current.conn = kind, ref.Conn
 		s.applyCommand(o, kind, ref, payload)
 		s.dispatchScheduled()
 		s.processDueMessages()

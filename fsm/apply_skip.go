@@ -9,7 +9,6 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
-	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // An entry that cannot be applied stops every node, and does so again after each restart, because
@@ -62,6 +61,7 @@ type entryProgress struct {
 	commands     uint32 // commands that have been applied completely
 	commandsMax  uint32 // Skip.Keep, or math.MaxUint32 if the entry is not cut short
 	dropsBatches bool   // see Skip.IndexOnly
+	timer        currentTimer
 }
 
 func (p *entryProgress) isCutShort() bool { return p.commands == p.commandsMax }
@@ -116,45 +116,4 @@ func (s *State) timersArePaused() bool {
 
 func pausesTimers(it *command.Item) bool {
 	return it.Kind == command.ItemOriginOpen && it.Origin.Node == pauseOrigin
-}
-
-// EntryError is the value with which Apply panics if it cannot apply an entry.
-type EntryError struct {
-	// Skip gets past the failure, and keeps everything that may have been confirmed.
-	Skip Skip
-	// Skipped means that the entry failed although it was skipped, so Skip does not help.
-	Skipped bool
-	Command string // describes the command that failed; empty if the failure was outside a batch
-	Cause   any    // the value of the original panic
-}
-
-func (e *EntryError) Error() string {
-	at := " outside a client's command, for example in a timer"
-	if e.Command != "" {
-		at = " at " + e.Command
-	}
-	return fmt.Sprintf("Entry %d of the log cannot be applied%s: %v", e.Skip.Index, at, e.Cause)
-}
-
-// currentCommand identifies the command that is being applied.
-type currentCommand struct {
-	batch  *command.Item // nil outside a batch
-	number int           // position in the batch, from 0
-	kind   command.Kind
-}
-
-// annotatePanic turns a panic into an EntryError. Apply defers it.
-func (s *State) annotatePanic(index uint64) {
-	recovered := recover()
-	if recovered == nil {
-		return
-	}
-	if store.AsChanged(recovered) != nil {
-		panic(recovered) // caused by this node's disk, not by the entry
-	}
-	e := &EntryError{Skip: Skip{Index: index, Keep: s.progress.commands}, Skipped: s.progress.isCutShort(), Cause: recovered}
-	if d := &s.current; d.batch != nil {
-		e.Command = fmt.Sprintf("command %d (%v) of batch %d of %s, boot %d", d.number, d.kind, d.batch.Seq, d.batch.Origin.Node, d.batch.Origin.Boot)
-	}
-	panic(e)
 }

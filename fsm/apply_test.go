@@ -1,42 +1,11 @@
 package fsm
 
 import (
-	"fmt"
 	"math"
-	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
 )
-
-// TestSkippedEntry checks that the panic for an entry that cannot be applied names the command. It
-// also checks that replicas that skip the entry agree, and that they close the batch's origin (the
-// node that sent it).
-func TestSkippedEntry(t *testing.T) {
-	unknown := (&command.Recover{Ref: driverChannel}).Append(nil)
-	unknown[4] = 200 // the command's kind
-	bad := command.AppendBatch(nil, driverOrigin, 3, publishTo("q", 0, "x").Append(nil), unknown)
-	run := func(skip uint64) (s *State, panicText string) {
-		d := newDriver(t)
-		d.declare("q", nil)
-		d.state.options.SkipEntry = skip
-		defer func() { panicText = fmt.Sprint(recover()) }()
-		d.applyItems(bad)
-		d.applyItems(command.AppendTick(nil))
-		return d.state, ""
-	}
-	if _, panicText := run(0); !strings.Contains(panicText, "Entry 4 of the log cannot be applied at command 1 (command kind 200) of batch 3 of n1, boot 1") {
-		t.Errorf("panic = %q, want it to name the entry, command, batch and origin", panicText)
-	}
-	one, panicText := run(4)
-	other, _ := run(4)
-	if one == nil || one.hash() != other.hash() {
-		t.Fatalf("replicas that skip the entry panicked or have different digests; panic = %q", panicText)
-	}
-	if o, _ := one.Origin("n1"); o.Open || one.Applied() != 5 || len(one.Queues("/")) != 1 {
-		t.Errorf("Applied() = %d, origin = %+v, %d queues; want 5, a closed origin and 1 queue", one.Applied(), o, len(one.Queues("/")))
-	}
-}
 
 // If the leader's clock jumps to 2099 and back, the state's time jumps only forward, and each
 // timeout fires once.

@@ -37,7 +37,9 @@ func (s *State) tick() {
 	for s.env.Budget > 0 && len(s.env.Timers) > 0 && s.env.Timers[0].TimerState().DeadlineMillis <= s.env.NowMillis {
 		t := s.env.Timers[0]
 		s.env.Disarm(t)
+		s.progress.timer = currentTimer{deadline: t}
 		s.fire(t)
+		s.progress.timer = currentTimer{}
 	}
 	s.dropUnackedIndexes()
 	s.runContinuations(afterDeadlines)

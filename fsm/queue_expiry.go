@@ -57,6 +57,7 @@ func (s *State) processDueMessages() {
 		}
 		s.processDue(e, what)
 		s.dispatchScheduled()
+		s.progress.timer = currentTimer{}
 	}
 }
 
@@ -64,6 +65,7 @@ func (s *State) processDueMessages() {
 func (s *State) processDue(e store.Entry, dueKind store.Due) {
 	info := s.store.Info(e)
 	gen := s.generations[info.Queue]
+	s.progress.timer = currentTimer{generation: gen, message: info.ID}
 	switch {
 	case gen.exchange != nil:
 		if !s.releaseDelayed(gen, e, &info, gen.messages.Postponed() > 0) {

@@ -13,11 +13,17 @@ import (
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
-// poisonEntryBug makes every node panic at the entry that declares the queue "stumble".
+// poisonEntryBug makes every node panic at the entry that declares the queue "stumble", and at one
+// that dead-letters a message with the body "poison".
 var poisonEntryBug = mutants.Mutant{Name: "stumbles", Bug: []mutants.Edit{{
 	File: "fsm/queue.go",
 	Old:  "plan declareQueuePlan) {\n\tq := plan.queue\n",
 	New:  "plan declareQueuePlan) {\n\tif c.Name == \"stumble\" {\n\t\tpanic(\"a bug\")\n\t}\n\tq := plan.queue\n",
+}, {
+	File: "fsm/queue_deadletter.go",
+	Old:  "\tsent, ok := s.sendDeadLetter(gen.queue, e, info, cause, gen.messages.Postponed() > 0)\n",
+	New: "\tif string(s.store.Content(info.Message).Body) == \"poison\" {\n\t\tpanic(\"a bug\")\n\t}\n" +
+		"\tsent, ok := s.sendDeadLetter(gen.queue, e, info, cause, gen.messages.Postponed() > 0)\n",
 }}}
 
 // TestHAUnappliableEntry commits an entry that no node can apply, and recovers in each of the two

@@ -2,7 +2,11 @@ package node
 
 import (
 	"context"
+	"os"
 	"runtime/debug"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
@@ -50,10 +54,14 @@ func (n *Node) exitOnEntryError() {
 		panic(recovered)
 	}
 	n.exiting.Do(func() {
+		n.log.SetLevel(hclog.Off) // Other goroutines must not log after the advice.
 		shutDownSockets()
-		n.log.Error("cannot apply a log entry; please report this bug with the stack", "index", failure.Skip.Index, "stack", string(debug.Stack()))
+		time.AfterFunc(adviceTimeout, func() { os.Exit(fatalExitCode) }) // The disk may hang.
+		log := n.cfg.directLogger(os.Stderr)
+		log.Error("cannot apply a log entry; please report this bug with the stack",
+			"index", failure.Skip.Index, "stack", string(debug.Stack()))
 		if err := n.skips.RecordFailure(failure); err != nil {
-			n.log.Warn("cannot record the failed entry in the data directory", "error", err)
+			log.Warn("cannot record the failed entry in the data directory", "error", err)
 		}
 		n.exit(skip.NodeError(failure))
 	})

@@ -54,8 +54,8 @@ func (e *clusterEpoch) observeTerm(term uint64) {
 }
 
 // beginEpoch returns the encoded items that must start a term's first entry, or nil if no new epoch
-// begins. It blocks until a majority of the voters has answered or ctx ends. In repair mode no epoch
-// begins, because deleting the non-durable objects may be what fails.
+// begins. It blocks until a majority of the voters has answered or ctx ends. In repair mode no
+// epoch begins, because deleting the non-durable objects may be what fails.
 func (n *Node) beginEpoch(ctx context.Context, term uint64) []byte {
 	if n.epoch.served.Load() || n.cfg.RepairMode {
 		return nil

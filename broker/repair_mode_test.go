@@ -11,7 +11,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/content"
 )
 
-// Only one node is in repair mode, so the others must learn from the log that the timers are paused.
+// Only one node is in repair mode, so the others must learn of the pause from the log.
 func TestRepairModeFollowsTheLeader(t *testing.T) {
 	config := func(i int) Config {
 		c := memConfig(i)

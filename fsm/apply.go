@@ -10,9 +10,9 @@ import (
 // Apply applies the log entry at index. Indexes must increase, and may skip Raft's own entries.
 // Apply does not retain entry.
 //
-// It panics with an *EntryError if the entry does not decode or runs into a bug. Entries are checked
-// before they are proposed, so either the log is corrupt or the code is wrong, and continuing would
-// cause divergence.
+// It panics with an *EntryError if the entry does not decode or runs into a bug. Entries are
+// checked before they are proposed, so either the log is corrupt or the code is wrong, and
+// continuing would cause divergence.
 func (s *State) Apply(index uint64, entry []byte) {
 	if index <= s.applied {
 		panic(fmt.Sprintf("fsm: entry %d applied after %d", index, s.applied))

@@ -142,6 +142,26 @@ func TestPauseTakesEffectBeforeItsEntryRunsTimers(t *testing.T) {
 	}
 }
 
+func TestAnExpiredMessageCanBeDeletedDuringAPause(t *testing.T) {
+	for way, want := range map[command.Way]string{command.WayGone: "", command.WayTrash: "", command.WayTo: "m"} {
+		d := newSkipDriver(t, feature.LevelMax)
+		d.declare("other", nil)
+		d.apply(publishTo("q", 0, "m"))
+		origin, _ := d.state.TimerPause()
+		d.applyItems(command.AppendOriginOpen(nil, origin))
+		d.advance(2000)
+		to := ""
+		if way == command.WayTo {
+			to = "other"
+		}
+		d.moveFirst("q", way, to)
+		d.resumeTimers()
+		if got := d.bodies("dead"); got != want {
+			t.Errorf("dead letters after the move %d = %q, want %q", way, got, want)
+		}
+	}
+}
+
 // panickingSink simulates a bug in whatever leads to an effect of one kind.
 type panickingSink EffectKind
 

@@ -118,10 +118,12 @@ func (s *State) runsOf(q *queue, sought []store.Sought) [][]store.Sought {
 // moveOne moves one message and reports whether that was possible.
 func (s *State) moveOne(p *principal, scope *UndoScope, c *command.MoveMessages, opts moveOptions, q *queue, gen *generation, e store.Entry) bool {
 	info := s.store.Info(e)
-	if info.Held || s.isExpired(e) {
+	deletes := c.Way == command.WayGone || c.Way == command.WayTrash
+	// While the timers are paused, an operator must be able to delete a message whose expiry fails.
+	if info.Held || s.isExpired(e) && !(deletes && s.timersArePaused()) {
 		return false
 	}
-	if s.diverged && (c.Way == command.WayGone || c.Way == command.WayTrash) {
+	if s.diverged && deletes {
 		return false // In the original cluster, this ID may have named another message.
 	}
 	switch c.Way {

@@ -87,8 +87,9 @@ func (s *State) processDue(e store.Entry, dueKind store.Due) {
 }
 
 // isExpired reports whether a message has expired but has not been removed yet. That happens only
-// if the entry's budget is spent, or if the current command requeued the message. An expired
-// message at the front of a queue blocks the messages behind it until it is removed.
+// if the entry's budget is spent, the timers are paused or the current command requeued the
+// message. An expired message at the front of a queue blocks the messages behind it until it is
+// removed.
 func (s *State) isExpired(e store.Entry) bool {
 	if millis, waits := s.store.NextDue(); !waits || millis > s.env.NowMillis {
 		return false

@@ -24,7 +24,8 @@ func TestHARunbookForABugInApply(t *testing.T) {
 
 	t.Run("a client's command", func(t *testing.T) {
 		r := startRepair(t, buggy)
-		r.publishPoison("")
+		r.publish("poison", "")
+		r.publish("harmless", "")
 		r.rejectPoison()
 		first := r.awaitAdvice("from connection")
 
@@ -51,9 +52,11 @@ func TestHARunbookForABugInApply(t *testing.T) {
 			check(t, harness.Declare(r.Nodes[0], name, nil))
 			publishNumbered(t, r.Nodes[0], name, 0, 12_000) // more than one entry can remove
 		}
-		r.publishPoison("3000")
 		// This publisher puts further entries behind the one that fails.
-		confirmed := r.publishUntilFailure()
+		awaitConfirms := r.publishUntilFailure()
+		r.publish("harmless", "")
+		r.publish("poison", "1000")
+		confirmed := awaitConfirms()
 		skip := r.awaitAdvice("in queue 'work' in vhost '/'")
 
 		r.start(skip, true)
@@ -81,7 +84,7 @@ func TestHARunbookForABugInApply(t *testing.T) {
 
 	t.Run("recover", func(t *testing.T) {
 		r := startRepair(t, buggy)
-		r.publishPoison("1000")
+		r.publish("poison", "1000")
 		skip := r.awaitAdvice("in queue 'work'")
 		survivor := r.Nodes[0]
 		args := []string{"recover", "--data-dir", survivor.DataDir, "--yes-i-may-lose-data"}
@@ -126,15 +129,15 @@ func startRepair(t *testing.T, binary string) *repair {
 	return r
 }
 
-// publishPoison publishes the message that triggers the bug, and another one behind it.
-func (r *repair) publishPoison(expiration string) {
+// publish adds a message to the queue "work". One that expires may stop the nodes before its
+// confirm arrives.
+func (r *repair) publish(body, expiration string) {
 	ch := channel(r.t, r.Nodes[1])
 	check(r.t, ch.Confirm(false))
-	for _, p := range []amqp.Publishing{{Body: []byte("poison"), Expiration: expiration}, {Body: []byte("harmless")}} {
-		confirm := must(ch.PublishWithDeferredConfirm("", "work", false, false, p))(r.t)
-		if !must(confirm.WaitContext(within(r.t, time.Minute)))(r.t) {
-			r.t.Fatal("a publish was nacked")
-		}
+	p := amqp.Publishing{Body: []byte(body), Expiration: expiration}
+	confirm := must(ch.PublishWithDeferredConfirm("", "work", false, false, p))(r.t)
+	if !must(confirm.WaitContext(within(r.t, time.Minute)))(r.t) && expiration == "" {
+		r.t.Fatal("a publish was nacked")
 	}
 }
 
@@ -147,8 +150,9 @@ func (r *repair) rejectPoison() {
 	check(r.t, d.Reject(false))
 }
 
-// publishUntilFailure fills the queue "busy" and returns the number of confirms.
-func (r *repair) publishUntilFailure() (confirmed int) {
+// publishUntilFailure fills the queue "busy" in the background. Its result waits until the
+// connection has closed, and returns the number of confirms.
+func (r *repair) publishUntilFailure() (wait func() int) {
 	check(r.t, harness.Declare(r.Nodes[1], "busy", nil))
 	ch := channel(r.t, r.Nodes[1])
 	check(r.t, ch.Confirm(false))
@@ -163,12 +167,17 @@ func (r *repair) publishUntilFailure() (confirmed int) {
 			window <- confirm
 		}
 	}()
-	for confirm := range window {
-		if confirm.Wait() {
-			confirmed++
+	total := make(chan int, 1)
+	go func() {
+		confirmed := 0
+		for confirm := range window {
+			if confirm.Wait() {
+				confirmed++
+			}
 		}
-	}
-	return confirmed
+		total <- confirmed
+	}()
+	return func() int { return <-total }
 }
 
 // awaitAdvice restarts the nodes as systemd would, until each has exited with advice as the very

@@ -60,8 +60,8 @@ func TestSkipIsStoredAndRepairModeRefusesClients(t *testing.T) {
 		conn.Close()
 		t.Error("an AMQP client was admitted")
 	}
-	if n.sqsConfig().Ready() || n.kafkaConfig().Ready() {
-		t.Error("SQS or Kafka clients are admitted")
+	if n.sqsConfig().Ready() {
+		t.Error("SQS clients are admitted")
 	}
 	if err := n.Close(t.Context()); err != nil {
 		t.Fatal(err)

@@ -5,6 +5,7 @@ type Error struct {
 	// A short code, such as `bad_request`, `not_authorised`, `not_found`, `conflict`,
 	// `quota_exceeded` or `unavailable`. A standby answers `standby`, and a fenced node answers
 	// `fenced`. A locked virtual host answers `vhost_locked`, with the status 503.
+	// A node in repair mode answers `repair_mode` to a request that publishes or gets messages.
 	Code string `json:"error"`
 	// What went wrong. It is a list only where RabbitMQ sends one, as in `["not_boolean",
 	// "maybe"]`.

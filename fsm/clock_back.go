@@ -48,7 +48,7 @@ func (s *State) setClockBack(back kernel.SetBack) {
 	s.debounced.SetClockBack(back)
 
 	for _, node := range slices.Sorted(maps.Keys(s.origins)) {
-		if o := s.origins[node]; o.open {
+		if o := s.origins[node]; o.open && node != pauseOrigin {
 			s.closeOriginBecause(o, "the cluster's clock was set back")
 		}
 	}

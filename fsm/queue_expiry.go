@@ -55,11 +55,12 @@ func (s *State) processDueMessages() {
 	}
 	for ; s.env.Budget > 0; s.env.Budget-- {
 		e, what, ok := s.store.Due(s.env.NowMillis)
-		if !ok {
+		if !ok || s.timersArePaused() {
 			return
 		}
 		s.processDue(e, what)
 		s.dispatchScheduled()
+		s.progress.timer = currentTimer{}
 	}
 }
 
@@ -67,6 +68,7 @@ func (s *State) processDueMessages() {
 func (s *State) processDue(e store.Entry, dueKind store.Due) {
 	info := s.store.Info(e)
 	gen := s.generations[info.Queue]
+	s.progress.timer = currentTimer{generation: gen, message: info.ID}
 	switch {
 	case gen.exchange != nil:
 		if !s.releaseDelayed(gen, e, &info, gen.messages.Postponed() > 0) {
@@ -88,8 +90,9 @@ func (s *State) processDue(e store.Entry, dueKind store.Due) {
 }
 
 // isExpired reports whether a message has expired but has not been removed yet. That happens only
-// if the entry's budget is spent, or if the current command requeued the message. An expired
-// message at the front of a queue blocks the messages behind it until it is removed.
+// if the entry's budget is spent, the timers are paused or the current command requeued the
+// message. An expired message at the front of a queue blocks the messages behind it until it is
+// removed.
 func (s *State) isExpired(e store.Entry) bool {
 	if millis, waits := s.store.NextDue(); !waits || millis > s.env.NowMillis {
 		return false

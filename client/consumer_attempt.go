@@ -22,7 +22,7 @@ func Snooze(pause time.Duration) error {
 }
 
 // takeAttemptHeaders moves the headers that describe the attempt into fields. It leaves an
-// x-job-attempt that the publisher has set.
+// x-job-attempt that the publisher has set. If that is not a number, Attempt keeps its value.
 func (d *Delivery) takeAttemptHeaders() {
 	left, _ := d.Headers[content.HeaderRetriesLeft].(string)
 	d.LastAttempt = left == "0"
@@ -32,9 +32,7 @@ func (d *Delivery) takeAttemptHeaders() {
 	switch {
 	case isNumber:
 		d.Attempt = max(int(number), 1)
-	case d.Headers[content.HeaderAttempt] != nil:
-		d.Attempt = d.Failures + 1
-	default:
+	case d.Headers[content.HeaderAttempt] == nil:
 		d.Attempt = 1
 	}
 	isFromBroker := isNumber && (d.Failures > 0 || d.LastAttempt)

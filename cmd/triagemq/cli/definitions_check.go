@@ -73,7 +73,7 @@ func (cmd *apiCommand) confirmDefinitions(b []byte, yes bool) (printed []string,
 		cmd.in.warn("The node is too old to check the file first, so valid entries are imported even if others fail.")
 		return nil, nil
 	case errors.As(err, &respErr) && respErr.Status >= http.StatusInternalServerError:
-		return nil, fmt.Errorf("%w. Nothing was imported. To import without the check, add --partial", err)
+		return nil, fmt.Errorf("%w. Nothing was imported. To import even if the check fails, add --partial", err)
 	case err != nil:
 		return nil, err
 	case plan.Counts.Refuse == 0 && !plan.RisksLoss:

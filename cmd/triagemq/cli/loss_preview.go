@@ -49,7 +49,7 @@ func (cmd *apiCommand) warnOfLoss(change recordChange) (warned bool, err error) 
 		preview.JobRecords.Warning = "The node runs an older version, which cannot say whether this change deletes job records. " +
 			"The change deletes records if it shortens the longest period or lowers the size limit."
 	case isBusy(err) && change.deletesMessages: // An operator may need the change to relieve the node.
-		preview.Warning = "The node is too busy to say whether this change removes messages or job records."
+		preview.Warning = change.busyWarning()
 	case change.isDryRun && isInvalid(err) && !errors.Is(err, errNoRecordPreview):
 		return false, err
 	case err != nil:
@@ -62,6 +62,14 @@ func (cmd *apiCommand) warnOfLoss(change recordChange) (warned bool, err error) 
 		}
 	}
 	return warned, nil
+}
+
+// busyWarning returns the warning for a change whose dry run the node was too busy to answer.
+func (change recordChange) busyWarning() string {
+	if change.sparesRecords {
+		return "The node is too busy to say whether this change removes messages."
+	}
+	return "The node is too busy to say whether this change removes messages or job records."
 }
 
 func isInvalid(err error) bool {

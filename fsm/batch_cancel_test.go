@@ -33,6 +33,21 @@ func TestCanceledBatchCancelsLaterMembers(t *testing.T) {
 	d.wantBatch("b", "incomplete succeeded=1 canceled=1 late=1")
 }
 
+func TestCanceledBatchCountsTheDroppedCopiesOfALaterMember(t *testing.T) {
+	d := newNewestBatchDriver(t, argDeduplication, true, argCacheTTL, int32(60_000))
+	d.declare("other", nil)
+	d.bindToFanout("q", "other")
+	d.apply(jobWithHeaders("q", "outside", content.HeaderDeduplication, "same"), batchMember("q", "a"))
+	d.markCanceled("b")
+	changedMillis := d.view("b").ChangedMillis
+	d.nowMillis += 1000
+	d.apply(throughExchange("amq.fanout", batchMember("", "later", content.HeaderDeduplication, "same")))
+	d.wantBatch("b", "pending=1 failed=1 canceled=1")
+	if got := d.view("b").ChangedMillis; got != changedMillis {
+		t.Errorf("the later member extended the batch's lifetime by %d ms", got-changedMillis)
+	}
+}
+
 func TestCanceledBatchNeverSucceeds(t *testing.T) {
 	d := newNewestBatchDriver(t)
 	d.apply(batchMember("q", "a"), batchSeal(), getFrom("q"))

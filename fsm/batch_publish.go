@@ -273,6 +273,9 @@ func addMember(s *State, ses *session, plan *publishPlan, name []byte) {
 	}
 	b := ensureBatch(s, ses, name)
 	if b.IsCanceled() && plan.isQueued() && !s.diverged {
+		if failed > 0 && !b.HasEnded() && s.env.Level >= feature.ExactBatchCounts {
+			s.batches.CountFailed(b, failed, reason.dropLabel())
+		}
 		cancelLaterMember(s, ses, plan, b)
 		return
 	}

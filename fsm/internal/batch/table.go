@@ -150,9 +150,14 @@ func (t *Table) Finish(serial uint64, state State, result Result, reason string)
 
 // Fail records members that have failed without being stored. The batch must not have ended.
 func (t *Table) Fail(b *Batch, count int, reason string) {
+	b.ChangedMillis = t.env.NowMillis
+	t.CountFailed(b, count, reason)
+}
+
+// CountFailed is like Fail, but does not extend the batch's lifetime (see CountCanceled).
+func (t *Table) CountFailed(b *Batch, count int, reason string) {
 	b.Failed += int64(count)
 	b.LastError = strings.Clone(strings.ToValidUTF8(reason[:min(len(reason), errorBytesMax)], ""))
-	b.ChangedMillis = t.env.NowMillis
 	t.noteChange(b)
 }
 

@@ -172,18 +172,28 @@ func (t *SettingsTrial) override(c *command.OverrideQueue) (fault string) {
 // Concerns reports whether a policy is valid, and either matches a queue or replaces a policy that
 // does. The match counts even if another policy outranks it.
 func (t *SettingsTrial) Concerns(c *command.PutPolicy) bool {
-	p, r := t.newPolicy(c)
-	if r != nil {
-		return false
-	}
-	old := t.vhost.policyNamed(p.kind, p.name)
-	for i := range t.queues {
-		q := &t.queues[i]
-		if p.matches(q.target, q.Queue) || old != nil && old.matches(q.target, q.Queue) {
-			return true
-		}
+	for range t.Concerned(c) {
+		return true
 	}
 	return false
+}
+
+// Concerned yields the queues that a policy concerns. Saving the policy affects no other queue.
+func (t *SettingsTrial) Concerned(c *command.PutPolicy) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		p, r := t.newPolicy(c)
+		if r != nil {
+			return
+		}
+		old := t.vhost.policyNamed(p.kind, p.name)
+		for i := range t.queues {
+			q := &t.queues[i]
+			matches := p.matches(q.target, q.Queue) || old != nil && old.matches(q.target, q.Queue)
+			if matches && !yield(i) {
+				return
+			}
+		}
+	}
 }
 
 // Changed yields the queues whose policies, overrides or defaults differ from those in another

@@ -3,6 +3,7 @@ package http
 import (
 	"maps"
 	"math"
+	"math/big"
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm"
@@ -92,12 +93,26 @@ type policyTransition struct {
 	*importer
 	vhost               string
 	old, current, final *fsm.SettingsTrial
+
+	// A trial visits every queue, and there can be as many rounds as policies. A policy is
+	// therefore tried again only after another one has been saved that concerns one of its queues.
+	postponed map[*command.PutPolicy]postponedStep
+}
+
+// postponedStep is the result of the last trial of a policy that was too risky to save.
+type postponedStep struct {
+	risk   stepRisk
+	queues *big.Int // has a bit for each queue that the policy concerns
 }
 
 func (in *importer) savePoliciesInSafeOrder(vhost string, waiting []deferredPolicy) (err error) {
 	old := in.settingsTrial(vhost)
 	t := policyTransition{importer: in, vhost: vhost, old: old, current: old, final: old.Clone()}
+	t.postponed = map[*command.PutPolicy]postponedStep{}
 	for _, p := range waiting {
+		if err := in.ctx().Err(); err != nil {
+			return err
+		}
 		t.final.Apply(p.command)
 	}
 	for allowed := riskNone; allowed < riskLoss && len(waiting) > 0; {
@@ -123,9 +138,11 @@ func (in *importer) savePoliciesInSafeOrder(vhost string, waiting []deferredPoli
 // saveThoseWithin saves the policies whose risk is allowed, and returns the others.
 func (t *policyTransition) saveThoseWithin(allowed stepRisk, waiting []deferredPolicy) (left []deferredPolicy, _ error) {
 	for _, p := range waiting {
-		next := t.current.Clone()
-		next.Apply(p.command)
-		if t.riskOf(next) > allowed {
+		if err := t.ctx().Err(); err != nil {
+			return nil, err
+		}
+		next := t.try(p.command, allowed)
+		if next == nil {
 			left = append(left, p)
 			continue
 		}
@@ -134,6 +151,7 @@ func (t *policyTransition) saveThoseWithin(allowed stepRisk, waiting []deferredP
 		err := t.submitPolicy(p.command)
 		if err == nil {
 			t.current = next
+			t.forgetTrialsAffectedBy(p.command)
 			continue
 		}
 		if err := t.refuse(p, err); err != nil {
@@ -141,6 +159,38 @@ func (t *policyTransition) saveThoseWithin(allowed stepRisk, waiting []deferredP
 		}
 	}
 	return left, nil
+}
+
+// try returns the settings after a policy has been saved, or nil if the risk is not allowed.
+func (t *policyTransition) try(c *command.PutPolicy, allowed stepRisk) *fsm.SettingsTrial {
+	if t.postponed[c].risk > allowed {
+		return nil
+	}
+	next := t.current.Clone()
+	next.Apply(c)
+	if risk := t.riskOf(next); risk > allowed {
+		t.postponed[c] = postponedStep{risk, t.queuesOf(c)}
+		return nil
+	}
+	return next
+}
+
+func (t *policyTransition) forgetTrialsAffectedBy(saved *command.PutPolicy) {
+	if len(t.postponed) == 0 {
+		return
+	}
+	queues, shared := t.queuesOf(saved), new(big.Int)
+	maps.DeleteFunc(t.postponed, func(_ *command.PutPolicy, step postponedStep) bool {
+		return shared.And(queues, step.queues).Sign() != 0
+	})
+}
+
+func (t *policyTransition) queuesOf(c *command.PutPolicy) *big.Int {
+	queues := new(big.Int)
+	for i := range t.old.Concerned(c) {
+		queues.SetBit(queues, i, 1)
+	}
+	return queues
 }
 
 func (t *policyTransition) refuse(p deferredPolicy, reason error) error {

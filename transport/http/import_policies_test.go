@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm/command"
 )
 
 // policyFile returns definitions with the given entries, each of which is "NAME PATTERN PRIORITY
@@ -285,5 +287,22 @@ func TestLockIsTheReasonWhyAnImportRefusesPolicies(t *testing.T) {
 		{"vhost":"/","name":"all","pattern":"","definition":{"max-length":1}}]}`).Body.String()
 	if !strings.Contains(reply, "2 of 2 definitions were refused") || strings.Contains(reply, errNoSafeOrder.text()) {
 		t.Errorf("the import answered %s, want two refusals because of the lock", reply)
+	}
+}
+
+// The transition has no trials, so any attempt to try a policy would panic.
+func TestPoliciesAreNotTriedInVain(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	risky := deferredPolicy{command: &command.PutPolicy{Name: "risky"}}
+	transition := policyTransition{
+		importer:  &importer{request: &request{http: httptest.NewRequestWithContext(ctx, "POST", "/", nil)}},
+		postponed: map[*command.PutPolicy]postponedStep{risky.command: {risk: riskLater}},
+	}
+	if left, err := transition.saveThoseWithin(riskIntended, []deferredPolicy{risky}); len(left) != 1 || err != nil {
+		t.Errorf("saveThoseWithin() = %v, %v; want the policy to keep waiting", left, err)
+	}
+	cancel()
+	if _, err := transition.saveThoseWithin(riskLater, []deferredPolicy{risky}); !stopsImport(err) {
+		t.Errorf("after the request has ended, saveThoseWithin() = %v, want an error that stops the import", err)
 	}
 }

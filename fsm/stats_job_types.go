@@ -1,16 +1,20 @@
 package fsm
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/internal/kernel"
 	"github.com/triagemq/triagemq/fsm/job"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // Every replica counts the attempts, failures and run times of each type of job in each queue. The
 // counts are node-local. Publishers choose the types, so their number is limited. Further types
-// count as OtherJobTypes in their queue or, if that has no row yet, in their virtual host.
+// count as OtherJobTypes in their queue or, if that has no row yet, in their virtual host. At a
+// limit, the rows without recent counts are freed first.
 
 // These are the limits for the rows of the statistics.
 const (
@@ -89,6 +93,8 @@ type vhostJobTypes struct {
 	rows   int         // in those queues
 	other  *jobTypeRow // for the queues that came too late for a row, or nil
 	labels jobTypeLabels
+	// sweptPeriod is the last period in which idle rows were freed. No row becomes idle within one.
+	sweptPeriod int64
 }
 
 // untypedProbeInterval says how often the type of a message in a data file is read, in a queue in
@@ -134,6 +140,7 @@ func (s *State) jobTypeRow(q *queue, name []byte) *jobTypeRow {
 	if row := own.rows[string(name)]; row != nil {
 		return row
 	}
+	s.makeRoomForJobTypes(q)
 	hasRoom := all.rows < JobTypesPerVHostMax && s.jobTypeRows < JobTypesMax
 	text := strings.ToValidUTF8(string(name), "\uFFFD") // A metric's label must be valid.
 	if own.rows[text] == nil && (len(own.rows) >= JobTypesPerQueueMax || !hasRoom) {
@@ -156,6 +163,44 @@ func (s *State) jobTypeRow(q *queue, name []byte) *jobTypeRow {
 	all.rows++
 	s.jobTypeRows++
 	return own.rows[text]
+}
+
+// makeRoomForJobTypes frees idle rows if a limit keeps a queue from getting another row. It touches
+// other virtual hosts only at the limit that they all share.
+func (s *State) makeRoomForJobTypes(q *queue) {
+	all, period := &q.vhost.jobTypes, s.env.NowMillis/jobTypePeriodMillis
+	if s.env.Level < feature.IdleJobTypesMakeRoom || all.sweptPeriod == period {
+		return
+	}
+	switch {
+	case s.jobTypeRows >= JobTypesMax:
+		for _, v := range kernel.BySerial(s.vhosts) {
+			s.freeIdleJobTypes(v, period, 0)
+		}
+	case all.rows >= JobTypesPerVHostMax:
+		s.freeIdleJobTypes(q.vhost, period, 0)
+	case len(q.jobTypes.rows) >= JobTypesPerQueueMax:
+		s.freeIdleJobTypes(q.vhost, period, JobTypesPerQueueMax)
+	}
+}
+
+// freeIdleJobTypes frees the rows without recent counts in the queues that have at least rowsMin.
+func (s *State) freeIdleJobTypes(v *vhost, period int64, rowsMin int) {
+	all := &v.jobTypes
+	all.sweptPeriod = period
+	for _, q := range all.queues {
+		own, before := &q.jobTypes, len(q.jobTypes.rows)
+		if before < rowsMin {
+			continue
+		}
+		maps.DeleteFunc(own.rows, func(_ string, row *jobTypeRow) bool { return row.period <= period-jobTypePeriods })
+		all.rows -= before - len(own.rows)
+		s.jobTypeRows -= before - len(own.rows)
+		if len(own.rows) == 0 {
+			own.rows, own.untyped = nil, 0
+		}
+	}
+	all.queues = slices.DeleteFunc(all.queues, func(q *queue) bool { return q.jobTypes.rows == nil })
 }
 
 // dropJobTypes frees the rows of a queue that is being deleted.

@@ -2,10 +2,12 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // runTyped runs a job of a type that takes the given time.
@@ -84,5 +86,54 @@ func TestJobTypesAreBounded(t *testing.T) {
 	d.runTyped("q7", "new", 0)
 	if rows := d.state.vhosts["/"].queues["q7"].jobTypes.rows; rows["new"] == nil {
 		t.Errorf("the rows of a deleted queue were not freed; q7 has %v", rows)
+	}
+}
+
+func TestIdleJobTypesMakeRoom(t *testing.T) {
+	const hourMillis = jobTypePeriods * jobTypePeriodMillis
+	for name, c := range map[string]struct {
+		level          uint32
+		fullQueues     int // with JobTypesPerQueueMax types each
+		rowsElsewhere  int
+		idleMillis     int64
+		queue          string // of the new type
+		wantRow, stays bool   // the new type gets a row; the queue "small" keeps its idle row
+	}{
+		"at the queue's limit": {level: feature.Level7, fullQueues: 1, idleMillis: hourMillis, queue: "q0", wantRow: true, stays: true},
+		"within the hour":      {level: feature.Level7, fullQueues: 1, idleMillis: hourMillis - jobTypePeriodMillis, queue: "q0", stays: true},
+		"before the level":     {level: feature.Level6, fullQueues: 1, idleMillis: hourMillis, queue: "q0", stays: true},
+		"below all limits":     {level: feature.Level7, fullQueues: 1, idleMillis: hourMillis, queue: "late", wantRow: true, stays: true},
+		"at the vhost's limit": {level: feature.Level7, fullQueues: 5, idleMillis: hourMillis, queue: "late", wantRow: true},
+		"at the limit for all": {level: feature.Level7, rowsElsewhere: JobTypesMax - 1, idleMillis: hourMillis, queue: "late", wantRow: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDriverAtLevel(t, c.level)
+			d.nowMillis += jobTypePeriodMillis - d.nowMillis%jobTypePeriodMillis
+			d.declare("small", nil)
+			d.declare("late", nil)
+			d.runTyped("small", "nightly", 0)
+			for q := range c.fullQueues {
+				d.declare(fmt.Sprint("q", q), nil)
+				for i := range JobTypesPerQueueMax {
+					d.runTyped(fmt.Sprint("q", q), fmt.Sprint("type", i), 0)
+				}
+			}
+			d.state.jobTypeRows += c.rowsElsewhere
+			d.nowMillis += c.idleMillis
+			d.runTyped(c.queue, "new", 0)
+
+			v := d.state.vhosts["/"]
+			if got := v.queues[c.queue].jobTypes.rows["new"] != nil; got != c.wantRow {
+				t.Errorf("the new type has a row: %t, want %t", got, c.wantRow)
+			}
+			if got := v.queues["small"].jobTypes.rows["nightly"] != nil; got != c.stays {
+				t.Errorf("the other queue's idle type has a row: %t, want %t", got, c.stays)
+			}
+			d.runTyped("small", "nightly", 0)
+			views := slices.DeleteFunc(d.state.JobTypes("/", d.nowMillis), func(view JobTypeView) bool { return view.Queue == "" })
+			if len(views) != v.jobTypes.rows || len(views) != d.state.jobTypeRows-c.rowsElsewhere {
+				t.Errorf("there are %d rows, but the limits count %d and %d", len(views), v.jobTypes.rows, d.state.jobTypeRows-c.rowsElsewhere)
+			}
+		})
 	}
 }

@@ -31,4 +31,8 @@ const (
 	// UnstartedJobsKeepAttempts counts no failure if a job times out in the buffer of a busy
 	// worker. Snoozes no longer make a job a suspected poison message.
 	UnstartedJobsKeepAttempts = Level7
+
+	// IdleJobTypesMakeRoom frees the statistics of job types that have been idle for an hour when
+	// another type needs a row.
+	IdleJobTypesMakeRoom = Level7
 )

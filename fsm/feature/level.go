@@ -79,9 +79,11 @@ func versionOf(level uint32) string {
 }
 
 // NotYet returns the message for an operation that needs a higher feature level than the cluster
-// has.
+// has. It names both conditions for a higher level, so it depends only on its arguments. It
+// is brief, because an AMQP reply text has at most 255 bytes.
 func NotYet(subject string, needed, level uint32) string {
-	return fmt.Sprintf("%s is refused until all nodes of the cluster run version %s or newer (feature level %d; the cluster is at %d)", subject, versionOf(needed), needed, level)
+	return fmt.Sprintf("%s is refused until all nodes of the cluster run version %s or newer "+
+		"and feature_level_max allows feature level %d (now %d)", subject, versionOf(needed), needed, level)
 }
 
 // LevelError means that stored data or a log entry needs a feature level that this program does not

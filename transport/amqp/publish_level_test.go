@@ -30,7 +30,7 @@ func checkHeaderNeedsLevel6(t *testing.T, header, want string) {
 	if err := closed.Decode(arguments); err != nil || closed.ReplyCode != 406 || !strings.Contains(closed.ReplyText, want) {
 		t.Errorf("channel.close = %+v, %v, want code 406 and the text %q", closed, err, want)
 	}
-	if !strings.HasSuffix(closed.ReplyText, "the cluster is at 5)"+fsm.JobHeadersAdvice) {
+	if !strings.HasSuffix(closed.ReplyText, "feature_level_max allows feature level 6 (now 5)"+fsm.JobHeadersAdvice) {
 		t.Errorf("the reply text is %q, want the whole reason and the advice", closed.ReplyText)
 	}
 }

@@ -73,7 +73,7 @@ func printStatus(w io.Writer, s *api.ClusterStatus) {
 	addSiteRows(facts, s)
 	facts.Row("Digests", string(s.Digests))
 	if s.FeatureLevel != 0 {
-		facts.Row("Feature level", s.FeatureLevel)
+		facts.Row("Feature level", featureLevelText(s))
 	}
 	facts.Print(w)
 	output.Println(w)
@@ -97,6 +97,17 @@ func printStatus(w io.Writer, s *api.ClusterStatus) {
 		}
 	}
 	output.Printf(w, "\nRun \"triagemq doctor\" to see the impact on messages and what to do.\n")
+}
+
+// featureLevelText returns the feature level, along with the parameter that limits it, if any.
+func featureLevelText(s *api.ClusterStatus) string {
+	switch {
+	case s.FeatureLevelMax == 0:
+		return fmt.Sprint(s.FeatureLevel)
+	case s.FeatureLevelMax > s.FeatureLevel:
+		return fmt.Sprintf("%d; feature_level_max allows up to %d", s.FeatureLevel, s.FeatureLevelMax)
+	}
+	return fmt.Sprintf("%d, held there by feature_level_max", s.FeatureLevel)
 }
 
 func listMembers(in *Invocation) error {

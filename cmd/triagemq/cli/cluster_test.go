@@ -153,6 +153,17 @@ func (f *fakeCluster) change(asked, path string, body []byte) {
 	}
 }
 
+func TestStatusNamesAHeldFeatureLevel(t *testing.T) {
+	for hold, want := range map[int]string{
+		0: " 6\n", 6: " 6, held there by feature_level_max\n", 7: " 6; feature_level_max allows up to 7\n",
+	} {
+		url := fakeNode(t, true, 200, fmt.Sprintf(`{"asked":"n1","feature_level":6,"feature_level_max":%d}`, hold))
+		if got := run(t, nil, "cluster", "status", "--url", url); !strings.Contains(got.stdout, want) {
+			t.Errorf("cluster status = %+v, want %q", got, want)
+		}
+	}
+}
+
 func TestStatus(t *testing.T) {
 	f := newFakeCluster(t)
 	got := run(t, nil, "cluster", "status", "--url", f.urls["n1"])

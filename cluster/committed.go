@@ -1,9 +1,7 @@
 package cluster
 
 import (
-	"encoding/binary"
 	"errors"
-	"hash/crc32"
 	"os"
 	"path/filepath"
 	"sync"
@@ -13,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/triagemq/triagemq/cluster/datadir"
+	"github.com/triagemq/triagemq/cluster/guard"
 )
 
 // Raft does not store its commit index, so a node that starts without a leader would apply only its
@@ -46,21 +45,17 @@ type commitRecord struct {
 }
 
 func (r *commitRecord) encode(p logPosition) []byte {
-	b := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, p.index), p.term)
-	return binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(append([]byte(r.server), b...)))
+	return encodePositions(r.server, guard.Position{Index: p.index, Term: p.term})
 }
 
 // read returns the zero position if there is no valid record.
 func (r *commitRecord) read() logPosition {
-	b, err := os.ReadFile(r.path)
-	if err != nil || len(b) < 16 {
+	b, _ := os.ReadFile(r.path) // An unreadable record counts as missing.
+	positions := decodePositions(r.server, b)
+	if len(positions) != 1 {
 		return logPosition{}
 	}
-	p := logPosition{index: binary.BigEndian.Uint64(b), term: binary.BigEndian.Uint64(b[8:])}
-	if string(b) != string(r.encode(p)) {
-		return logPosition{}
-	}
-	return p
+	return logPosition{positions[0].Index, positions[0].Term}
 }
 
 // write overwrites the record in place, unless it already names that entry or a later one.
@@ -119,7 +114,11 @@ func (g *Group) loadCommitRecord() {
 	r.path, r.server, r.skipSync = g.dir.File(committedFile), g.self, g.cfg.Stores != nil
 	g.commit.atStart = lastKnownCommit(g.stores.Logs, r.read())
 	r.written.Store(g.commit.atStart.index)
-	g.fsm.beforeApply = g.recordAsStandby
+	g.loadTermHistory()
+	g.fsm.beforeApply = func(l *raft.Log) {
+		g.terms.addIfFirstOfTerm(g.stores.Logs, l)
+		g.recordAsStandby(l)
+	}
 }
 
 // lastKnownCommit returns the last entry in the log that is committed if recorded is, or the zero
@@ -207,7 +206,7 @@ func (g *Group) recordCommits() {
 		case <-g.ctx.Done():
 			isOpen = false
 		}
-		g.warnOfCommitRecord(g.recordApplied())
+		g.warnOfCommitRecord(errors.Join(g.recordApplied(), g.saveTermHistory()))
 	}
 }
 

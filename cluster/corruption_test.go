@@ -246,9 +246,9 @@ func TestCorruptNodeLooksForALeaderOnlyIfItKnowsAnAddress(t *testing.T) {
 			x := c.prepare("e1")
 			x.cfg.DataDir, x.cfg.Join, x.identity.Join = t.TempDir(), test.flag, test.fromRejoin
 			mustSucceed(t, datadir.WriteJSON(x.file("identity.json"), x.identity))
-			err := quarantineIfCorrupt(&x.cfg, datadir.ErrDamaged)
+			err := quarantineIfUnusable(&x.cfg, datadir.ErrDamaged)
 			if err == nil || !strings.Contains(err.Error(), test.want) {
-				t.Errorf("%s: quarantineIfCorrupt() = %v, want %q", name, err, test.want)
+				t.Errorf("%s: quarantineIfUnusable() = %v, want %q", name, err, test.want)
 			}
 		})
 	}

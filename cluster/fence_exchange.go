@@ -19,7 +19,8 @@ import (
 //   - the nodes that sites.Peers.ToNotify returns, once per exchangeInterval;
 //   - all members when it starts, if any of them could be a standby;
 //   - all nodes that it has met in gossip, while it has no data (see fence_empty.go);
-//   - the members that are missing from its gossip (see gossip_repair.go).
+//   - the members that are missing from its gossip (see gossip_repair.go);
+//   - all addresses of a member that has been seen at several (see clones.go).
 //
 // The old site thus learns of a promotion as soon as any of its nodes and any node of the new site
 // can reach each other, in either direction.
@@ -105,10 +106,15 @@ func (g *Group) noticeAddresses(record sites.Record, informed map[string]bool) [
 }
 
 // exchangeNotices exchanges notices with the node at a peer address, and returns that node's.
-func (g *Group) exchangeNotices(ctx context.Context, addr string) (theirs sites.Notice, err error) {
+func (g *Group) exchangeNotices(ctx context.Context, addr string) (sites.Notice, error) {
+	return g.exchangeNoticesWith(ctx, addr, "")
+}
+
+// exchangeNoticesWith is like exchangeNotices. Unless server is empty, the node must have that ID.
+func (g *Group) exchangeNoticesWith(ctx context.Context, addr, server string) (theirs sites.Notice, err error) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
-	c, err := g.port.Dial(ctx, addr, mux.ProtocolFence, "")
+	c, err := g.port.Dial(ctx, addr, mux.ProtocolFence, server)
 	if err != nil {
 		return theirs, err
 	}

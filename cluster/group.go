@@ -89,6 +89,9 @@ type Group struct {
 	restartOnce sync.Once
 	fence       fenceState
 	commit      commitState
+	terms       termHistory
+	rollback    rollbackState
+	clones      atomic.Pointer[[]replicated.Clone] // see watchClones
 
 	ctx          context.Context // canceled by Close
 	cancel       context.CancelFunc
@@ -229,6 +232,7 @@ func (g *Group) Trouble() (t replicated.Trouble) {
 	}
 	t.Stalled = g.stallReport().Stalled
 	t.CertificateExpired = g.cfg.Trust.HasExpired(time.Now())
+	t.SalvageDirs, t.Clones = g.salvageDirs(), g.knownClones()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	t.ClaimedBy, t.Fence = g.claimedBy, g.fence.record.Fence

@@ -34,6 +34,7 @@ const (
 // install implements guard.Hooks.Install. A snapshot without segments is sent as it is, which older
 // versions expect.
 func (i *installer) install(id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, snapshot io.Reader) error {
+	req = i.g.terms.attachTo(req)
 	source, ok := snapshot.(*storage.Source)
 	isStandby := i.g.isPassiveStandby(id)
 	if !ok || len(source.Files.Segments) == 0 && !isStandby {

@@ -49,10 +49,24 @@ func (g *Group) openInstance() (*raftInstance, error) {
 		r := started.Load()
 		return r != nil && r.State() == raft.Leader && r.CurrentTerm() == term && isConfigured(r, id)
 	}
+	// Raft accepts requests before NewRaft has returned, so the checks of those wait for it.
+	opened := make(chan struct{})
+	withRaft := func(check func(*raft.Raft) error) error {
+		<-opened
+		if r := started.Load(); r != nil {
+			return check(r)
+		}
+		return ErrClosed
+	}
 	transport := guard.NewTransport(network, guard.Hooks{
-		BeforeInstall: g.beforeInstall,
-		Installing:    g.beginInstall,
-		Install:       (&installer{g: g, layer: in.layer, plain: network, replicates: replicates}).install,
+		BeforeAppend: func(req *raft.AppendEntriesRequest) error {
+			return withRaft(func(r *raft.Raft) error { return g.checkAppend(r, req) })
+		},
+		BeforeInstall: func(req *raft.InstallSnapshotRequest) error {
+			return withRaft(func(r *raft.Raft) error { return g.beforeInstall(r, req) })
+		},
+		Installing: g.beginInstall,
+		Install:    (&installer{g: g, layer: in.layer, plain: network, replicates: replicates}).install,
 		InstallStalled: func(id raft.ServerID) {
 			g.log.Warn("closing the connections from the leader because its snapshot transfer has stalled", "leader", string(id))
 			in.layer.closeInboundFrom(string(id))
@@ -62,6 +76,7 @@ func (g *Group) openInstance() (*raftInstance, error) {
 			if r == nil {
 				return request
 			}
+			request = guard.RefuseShortCandidate(request, g.lastCommittedIndex(r))
 			return guard.VouchForCandidate(request, latestServers(r), func() (term, index uint64) { return g.lastEntry(r) })
 		},
 		Heard:   func(id raft.ServerID) { g.recordContact(string(id)) },
@@ -111,10 +126,11 @@ func (g *Group) openInstance() (*raftInstance, error) {
 	if err == nil {
 		in.raft, err = raft.NewRaft(conf, in.fsm, g.stores.Logs, g.stores.Stable, g.stores.Snapshots, transport)
 	}
+	started.Store(in.raft)
+	close(opened)
 	if err != nil {
 		return nil, errors.Join(err, transport.Close())
 	}
-	started.Store(in.raft)
 	in.raft.RegisterObserver(raft.NewObserver(g.raftEvents, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
 		case raft.LeaderObservation, raft.RaftState:
@@ -158,7 +174,7 @@ func (g *Group) raftConfig() (*raft.Config, error) {
 
 func (g *Group) networkTransport(layer raft.StreamLayer, pool int, timeout time.Duration) *raft.NetworkTransport {
 	conf := &raft.NetworkTransportConfig{
-		Stream: layer, MaxPool: pool, Logger: guard.Logger(g.cfg.Logger.Named("raft-net")), ServerAddressProvider: serverAddressProvider{g},
+		Stream: layer, MaxPool: pool, Logger: guard.Logger(g.cfg.Logger.Named("raft-net")), ServerAddressProvider: serverAddressProvider{},
 	}
 	guard.TransportLimits(conf)
 	conf.Timeout = timeout
@@ -230,7 +246,10 @@ func leadership(r *raft.Raft) (leader string, term uint64, leads bool) {
 
 // beforeInstall rejects a snapshot that conflicts with the log or does not fit on the disk. A
 // conflict also triggers the replacement of the Raft instance.
-func (g *Group) beforeInstall(req *raft.InstallSnapshotRequest) error {
+func (g *Group) beforeInstall(r *raft.Raft, req *raft.InstallSnapshotRequest) error {
+	if err := g.checkSnapshot(r, req); err != nil {
+		return err
+	}
 	err := guard.CheckInstall(g.stores.Logs, req.LastLogIndex, req.LastLogTerm)
 	if errors.Is(err, guard.ErrInstallConflict) {
 		select {

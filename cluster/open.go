@@ -28,7 +28,8 @@ import (
 //
 // If the data directory is corrupt, Config.OnDamage is DamageRejoin and a leader is reachable, Open
 // quarantines the data by moving it aside, and starts as a new server. Otherwise, corruption causes
-// an error that wraps datadir.ErrDamaged.
+// an error that wraps datadir.ErrDamaged. The same goes for a node whose cluster was rolled back,
+// with an error that wraps guard.ErrRolledBack.
 func Open(cfg Config, m replicated.Machine) (*Group, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -40,7 +41,7 @@ func Open(cfg Config, m replicated.Machine) (*Group, error) {
 	if err == nil {
 		return g, nil
 	}
-	if err := quarantineIfCorrupt(&cfg, err); err != nil {
+	if err := quarantineIfUnusable(&cfg, err); err != nil {
 		return nil, err
 	}
 	return open(cfg, m)
@@ -65,6 +66,9 @@ func open(cfg Config, m replicated.Machine) (g *Group, err error) {
 	g.releaseReserveIfFull()
 	id, _ := g.dir.Identity()
 	g.self = id.Server
+	if err := g.checkRollbackRecord(); err != nil {
+		return g, err
+	}
 	if err := g.loadFence(); err != nil {
 		return g, err
 	}
@@ -225,7 +229,7 @@ func (g *Group) start() error {
 	g.wg.Go(func() { g.acceptNotices(notices) })
 	g.askBeforeServing()
 	for _, run := range []func(){
-		g.watchFence, g.watchStalls, g.respondToStalls, g.repairGossip,
+		g.watchFence, g.watchStalls, g.respondToStalls, g.repairGossip, g.watchSalvageDirs, g.watchClones,
 		g.bootstrapSingleNode, g.watchLeadership, g.watchLeaderExit, g.watchConflicts, g.watchGossip, g.watchMemberStatus, g.takeSnapshots, g.watchDiskSpace,
 		func() { g.acceptStreams(streams) },
 		func() { g.acceptCalls(calls) },

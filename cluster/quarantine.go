@@ -9,6 +9,7 @@ import (
 
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cluster/gossip"
+	"github.com/triagemq/triagemq/cluster/guard"
 )
 
 // A node never votes with a corrupt data directory. If the rest of its cluster has a leader, the
@@ -27,11 +28,12 @@ const (
 	DamageRefuse DamagePolicy = "refuse"
 )
 
-// quarantineIfCorrupt quarantines the data directory if cause is a corruption error and the policy
-// allows it. It returns nil if Open can try again. Otherwise, it returns cause, along with the
-// reason why the directory was left in place.
-func quarantineIfCorrupt(cfg *Config, cause error) error {
-	if !errors.Is(cause, datadir.ErrDamaged) || cfg.OnDamage != DamageRejoin {
+// quarantineIfUnusable quarantines the data directory if cause is a corruption or a rollback (see
+// rollback.go), and the policy allows it. It returns nil if Open can try again. Otherwise, it
+// returns cause, along with the reason why the directory was left in place.
+func quarantineIfUnusable(cfg *Config, cause error) error {
+	isCorrupt := errors.Is(cause, datadir.ErrDamaged)
+	if !isCorrupt && !errors.Is(cause, guard.ErrRolledBack) || cfg.OnDamage != DamageRejoin {
 		return cause
 	}
 	if len(cfg.Join) == 0 && datadir.Successor(cfg.DataDir, cfg.NodeID).Join == "" {
@@ -40,12 +42,17 @@ func quarantineIfCorrupt(cfg *Config, cause error) error {
 	if err := awaitRemoteLeader(cfg); err != nil {
 		return fmt.Errorf("%w (the directory was left unchanged: %w)", cause, err)
 	}
-	plan, err := datadir.SetAside(cfg.DataDir, cfg.NodeID)
+	setAside, causeKey := datadir.SetAside, "damage"
+	message := "moved the corrupt data directory aside; this node is rejoining the cluster as a new member; check the disk"
+	if !isCorrupt {
+		setAside, causeKey = datadir.SetAsideForSalvage, "cause"
+		message = "moved data that the cluster has lost aside; this node is rejoining the cluster as a new member; salvage the messages"
+	}
+	plan, err := setAside(cfg.DataDir, cfg.NodeID)
 	if err != nil {
 		return fmt.Errorf("%w; cannot move it aside: %w", cause, err)
 	}
-	cfg.Logger.Error("moved the corrupt data directory aside; this node is rejoining the cluster as a new member; check the disk",
-		"damage", cause, "set_aside", filepath.Join(cfg.DataDir, plan.Folder), "new_id", plan.Next.Server)
+	cfg.Logger.Error(message, causeKey, cause, "set_aside", filepath.Join(cfg.DataDir, plan.Folder), "new_id", plan.Next.Server)
 	return nil
 }
 
@@ -61,7 +68,9 @@ const (
 // voter, the others are waiting for it, and its directory may be the only copy of the data.
 //
 // It asks under a temporary server ID, and gossips that it is leaving, so that the leader does not
-// add that ID to the cluster.
+// add that ID to the cluster. It claims to have voted, so that the leader answers only after it has
+// committed a barrier. Otherwise, a majority of the nodes could give up their data at once, while
+// their leader has not yet noticed that it has lost its quorum.
 func awaitRemoteLeader(cfg *Config) error {
 	lock, err := datadir.Lock(cfg.DataDir)
 	if err != nil {
@@ -87,12 +96,12 @@ func (g *Group) findLeader() error {
 	g.wg.Go(func() { g.gossip.Run(g.ctx) })
 	pause := time.NewTicker(quarantinePollInterval)
 	defer pause.Stop()
-	for deadline, first := time.Now().Add(quarantineLeaderTimeout), true; g.fetchMemberStatus(false) == ""; first = false {
+	for deadline, first := time.Now().Add(quarantineLeaderTimeout), true; g.fetchMemberStatus(true) == ""; first = false {
 		if time.Now().After(deadline) {
 			return errors.New("no leader is reachable, so this node cannot rejoin its cluster; start the other nodes and check that --join names one of them. If this node was the only voter, run triagemq recover or restore a backup")
 		}
 		if first {
-			g.log.Warn("the data directory is corrupt; waiting for a leader before moving it aside", "join", g.cfg.Join, "seconds", quarantineLeaderTimeout.Seconds())
+			g.log.Warn("the data directory cannot be used; waiting for a leader before moving it aside", "join", g.cfg.Join, "seconds", quarantineLeaderTimeout.Seconds())
 		}
 		<-pause.C
 	}

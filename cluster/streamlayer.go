@@ -222,13 +222,15 @@ func (a peerAddr) String() string { return string(a) }
 // serverAddressProvider makes Raft dial server IDs instead of addresses. A server that has moved is
 // then found at the address that it gossips, and another server at its old address is not mistaken
 // for it.
-type serverAddressProvider struct{ g *Group }
+//
+// Raft also puts this node's own result into its requests, and the receiver records a vote under
+// it. It grants a repeated request for the same term without looking at the candidate's log, so a
+// real address would pass the vote on to a server that inherits the address. The receiver only
+// compares the value, so versions that send their address can be in the same cluster.
+type serverAddressProvider struct{}
 
 // ServerAddr implements raft.ServerAddressProvider.
-func (p serverAddressProvider) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
-	if string(id) == p.g.self {
-		return raft.ServerAddress(p.g.peerAddr), nil
-	}
+func (serverAddressProvider) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	return raft.ServerAddress(id), nil
 }
 

@@ -60,5 +60,5 @@ func (g *Group) sendEmptyAppend(server raft.ServerID, req raft.AppendEntriesRequ
 }
 
 func (g *Group) rpcHeader() raft.RPCHeader {
-	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(g.self), Addr: []byte(g.peerAddr)}
+	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(g.self), Addr: []byte(g.self)}
 }

@@ -95,6 +95,16 @@ type Trouble struct {
 	Stalled string
 	// Fence is set while the cluster is fenced. Leadership then reports no leader.
 	Fence *Fence
+	// SalvageDirs lists the directories with committed entries that the cluster has lost.
+	SalvageDirs []string
+	// Clones lists the members, possibly including this node, that run as several processes.
+	Clones []Clone
+}
+
+// Clone describes a member whose data directory was copied, and is in use by several processes.
+type Clone struct {
+	Name  string   `json:"name"`
+	Peers []string `json:"peers"` // the peer address of each process, sorted
 }
 
 // Snapshot is a verified snapshot on this node's disk that is open for reading. It stays readable

@@ -66,4 +66,6 @@ func (d delegate) NotifyConflict(existing, other *memberlist.Node) {
 		d.m.log.Warn("a node is gossiping from two addresses; unless it has just moved, two processes are running on copies of one data directory, which can lose confirmed messages, so stop one of them permanently",
 			"server", existing.Name, "address", addressOf(existing), "other_address", addressOf(other))
 	}
+	d.m.recordSighting(existing)
+	d.m.recordSighting(other)
 }

@@ -41,6 +41,7 @@ type Members struct {
 	members map[string]*member // all servers except this one
 	// foreignPeers holds the peer addresses of the latest servers that checkCluster has kept out.
 	foreignPeers []string
+	sightings    []Sighting // see TakeSightings
 }
 
 // member is another server. A dead server is remembered for its name and its last address.

@@ -21,7 +21,7 @@ import (
 //
 // A candidate with a newer log has a configuration that is at least as new, so its request is given
 // the ID of a known voter. Raft uses the ID only for this check, and records a vote by the
-// candidate's address. A server that was demoted or removed without learning of it is still
+// request's Addr. A server that was demoted or removed without learning of it is still
 // rejected by all servers that did learn of it, because their logs are newer.
 func VouchForCandidate(request any, servers []raft.Server, lastEntry func() (term, index uint64)) any {
 	voter := slices.IndexFunc(servers, func(s raft.Server) bool { return s.Suffrage == raft.Voter })

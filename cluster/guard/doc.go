@@ -18,6 +18,7 @@
 //     prevote.go).
 //   - It lets a live majority elect a leader during a change of the voters (configuration.go).
 //   - It keeps redundant and conflicting snapshots away from raft (install.go).
+//   - It lets the node refuse a leader that would replace committed entries (committed.go).
 //
 // Configure, TransportLimits and the Validate functions set and check the raft settings on which
 // these fixes rely.

@@ -42,6 +42,10 @@ type Hooks struct {
 	// It runs on the goroutine that forwards requests to raft. It must be fast, and must neither
 	// wait for raft nor close the Transport. To restart raft, it has to signal another goroutine.
 	BeforeInstall func(req *raft.InstallSnapshotRequest) error
+	// BeforeAppend is called before raft receives a request with entries, and normally uses
+	// Committed. An error is returned to the leader. It runs on any goroutine, under the same rules
+	// as BeforeInstall.
+	BeforeAppend func(req *raft.AppendEntriesRequest) error
 	// Installing is called, on any of raft's goroutines, before a snapshot that ends at index is
 	// sent to a server. The returned function is called afterward with the outcome.
 	Installing func(id raft.ServerID, index uint64) (end func(installed bool))
@@ -259,7 +263,11 @@ func (t *Transport) forwardRequests() {
 func (t *Transport) admit(rpc *raft.RPC) bool {
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
-		if err := cmp.Or(verifyAppend(req), t.hooks.Durability.AwaitDurable(lastVerified(req))); err != nil {
+		err := cmp.Or(verifyAppend(req), t.hooks.Durability.AwaitDurable(lastVerified(req)))
+		if err == nil && len(req.Entries) > 0 && t.hooks.BeforeAppend != nil {
+			err = t.hooks.BeforeAppend(req)
+		}
+		if err != nil {
 			rpc.Respond(nil, err)
 			return false
 		}

@@ -54,6 +54,7 @@ func (r *statusReporter) status() NodeStatus {
 		DamagedSegments: r.replica.streams.Damaged(),
 		ClaimedBy:       trouble.ClaimedBy,
 		NoRoom:          trouble.NoRoom,
+		Clones:          trouble.Clones,
 	}
 	s.LeaderContactMillis, s.PeerCertificateExpired = r.leaderContactMillis(), trouble.CertificateExpired
 	if r.cfg.HTTPLocal {

@@ -74,6 +74,8 @@ type NodeDetails struct {
 	Issuers  []oauth.Status  // of the tokens that the node accepts
 	Backups  *BackupStatus   // nil if the node has no schedule for backups
 
+	SalvageDirs []string `json:",omitempty"` // see replicated.Trouble
+
 	Site                string
 	Role                Role
 	Fenced              bool
@@ -126,7 +128,8 @@ func (r *statusReporter) details() NodeDetails {
 	d.PublishesThrottled = r.counters.throttled.Load()
 	d.PublishesLost = r.losses.OwnTotals()
 	d.Log = r.logLoad.load()
-	d.Fenced = r.link.log.Trouble().Fence != nil
+	trouble := r.link.log.Trouble()
+	d.Fenced, d.SalvageDirs = trouble.Fence != nil, trouble.SalvageDirs
 	d.LeaderContactMillis = r.leaderContactMillis()
 	if leadership.Self {
 		d.Lags = r.standbyLagsByName()

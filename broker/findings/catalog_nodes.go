@@ -121,6 +121,13 @@ var nodeSection = section{
 			remedy:  "Finish the [upgrade](../operations/upgrades.md).",
 		},
 		{
+			code: RolledBack, harm: harmRisk, severity: Critical,
+			meaning: "The cluster has lost changes that it had confirmed, and this node has kept them in a " +
+				"`salvage-TIME` directory. Usually another node was restored from a snapshot of its machine or volume.",
+			remedy: "[Salvage the messages](../operations/nodes.md#salvage-messages-after-a-rollback). The " +
+				"finding ends when that directory is no longer in the node's data directory.",
+		},
+		{
 			code: NotInGossip, harm: harmRisk, severity: Warning,
 			meaning: "A node answers on its peer port, but has been missing from the gossip for " +
 				inWords(memberGrace) + ". New nodes may then be unable to join.",

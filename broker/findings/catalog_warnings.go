@@ -20,6 +20,12 @@ var clusterWarningSection = section{
 				"bug or faulty hardware.",
 		},
 		{
+			code: Code(health.WarnCloned), harm: harmCluster,
+			meaning: "Several processes answer as the same member, because its data directory, volume or " +
+				"machine was copied. A node that has only moved to another address does not cause this warning.",
+			remedy: "See [Never copy a node or roll it back](../operations/nodes.md#never-copy-a-node-or-roll-it-back).",
+		},
+		{
 			code: Code(health.WarnPeerCertificate), harm: harmCluster,
 			meaning: "A node's [peer certificate](../operations/tls.md), or the CA that issued it, has expired.",
 			remedy: "A node with an expired certificate does not report the others as unreachable. They may " +

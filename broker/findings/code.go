@@ -102,6 +102,7 @@ const (
 	Certificate         Code = "certificate"
 	Versions            Code = "versions"
 	FeatureLevelLow     Code = "feature_level_low"
+	RolledBack          Code = "rolled_back"
 	NotInGossip         Code = "not_in_gossip"
 	ZoneDataDiffers     Code = "zone_data_differs"
 	ZoneDataOld         Code = "zone_data_old"

@@ -116,6 +116,7 @@ var kinds = []KindTraits{
 		path: "cluster",
 		codes: []Code{
 			DiskFilling, Certificate, ZoneDataOld, ZoneDataUnknown, ZoneDataUnusable, IssuerUnreachable, NotInGossip,
+			RolledBack,
 		},
 		newExaminer: examinedElsewhere, // by nodeExaminer
 	},

@@ -51,6 +51,7 @@ func (e *nodeExaminer) examine(r *round, facts *nodeFacts, work *workSummary) (s
 	e.members.examine(r, &facts.status)
 	checkZoneData(r, facts.status.Nodes, work.usesTimeZones)
 	for _, n := range facts.details {
+		checkSalvage(r, &n)
 		for _, c := range n.Certificates {
 			checkCertificate(r, n.Name, c)
 		}

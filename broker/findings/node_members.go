@@ -19,6 +19,7 @@ const gossipAdvice = "open the gossip port between the nodes in both directions,
 type memberExaminer struct {
 	outOfGossip memories[string, time.Time] // by server ID: since when
 	levelDue    time.Time                   // since when all nodes support a higher feature level
+	wasHeld     bool                        // in the previous round
 }
 
 func (e *memberExaminer) examine(r *round, status *broker.ClusterStatus) {
@@ -66,6 +67,11 @@ func (e *memberExaminer) checkLevel(r *round, status *broker.ClusterStatus) {
 		e.levelDue = time.Time{}
 		return
 	}
+	// The leader needs a moment to raise the level after a hold has been removed.
+	if e.wasHeld && !isLevelHeld(status) {
+		e.levelDue = time.Time{}
+	}
+	e.wasHeld = isLevelHeld(status)
 	if !hasLasted(&e.levelDue, r.now) {
 		return
 	}
@@ -120,4 +126,19 @@ func levelObstacle(status *broker.ClusterStatus) (reason, action string) {
 	}
 	return "some nodes have not told the leader which level they support",
 		"run triagemq doctor against the leader, " + status.Leader
+}
+
+// checkSalvage reports a node that keeps committed entries which its cluster has lost.
+func checkSalvage(r *round, n *broker.NodeDetails) {
+	if len(n.SalvageDirs) == 0 {
+		return
+	}
+	node, dirs := n.Name, strings.Join(n.SalvageDirs, ", ")
+	f := &Finding{Code: RolledBack, Severity: Critical, Object: nodeObject(node), Label: "rolled back"}
+	r.add(f, func(d *Description) {
+		d.summarize("the cluster has lost confirmed changes, and node %s keeps them in %s", node, dirs)
+		d.Impact = "that directory may hold the only copy of confirmed messages"
+		d.advise("salvage the messages as docs/operations/nodes.md#salvage-messages-after-a-rollback describes")
+		d.fact("directories", dirs)
+	})
 }

@@ -75,3 +75,23 @@ func TestSplitGossipExplainsALowFeatureLevel(t *testing.T) {
 		t.Errorf("reason = %q, want the node that is missing from the gossip", reason)
 	}
 }
+
+func TestDataThatWaitsForASalvage(t *testing.T) {
+	examine := func(dirs ...string) *List {
+		r := &round{now: testTime}
+		checkSalvage(r, &broker.NodeDetails{Name: "n1", SalvageDirs: dirs})
+		return r.finish()
+	}
+	expectOne(t, examine())
+	expectOne(t, examine("/data/salvage-1"), "rolled_back critical", "node n1 keeps them in /data/salvage-1")
+}
+
+func TestLevelHasTimeToRiseAfterAHold(t *testing.T) {
+	var e memberExaminer
+	status := upgradedCluster()
+	status.FeatureLevel, status.FeatureLevelMax = 6, 6
+	examineMembers(&e, 0, status)
+	status.FeatureLevelMax = 0
+	expectOne(t, examineMembers(&e, memberGrace, status))
+	expectOne(t, examineMembers(&e, 2*memberGrace, status), "feature_level_low warning")
+}

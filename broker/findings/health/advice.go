@@ -31,6 +31,12 @@ var adviceFor = map[WarningCode]advice{
 		impact: "clients may see different queues and messages on different nodes. A node that disagrees with the majority exits; if there is no majority, publishers are blocked",
 		remedy: "keep the data directory and the log of the node that exited, and report the bug. Then start that node with an empty data directory",
 	},
+	WarnCloned: {
+		impact: "each process votes and confirms as that node, but has only a part of what was sent to the node. " +
+			"The cluster can lose confirmed messages at the next restart or failure",
+		remedy: "do not restart any other node. Stop both processes, and never use either data directory again. " +
+			"Then start one of them with an empty data directory",
+	},
 	WarnPeerCertificate: {
 		impact: "the node keeps its open connections to other nodes, but cannot make new ones. If a " +
 			"connection closes, the node cannot reopen it. The node also cannot restart",

@@ -2,6 +2,7 @@ package health
 
 import (
 	"github.com/triagemq/triagemq/broker/internal/alarm"
+	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/broker/zonedata"
 )
 
@@ -73,6 +74,8 @@ type NodeStatus struct {
 	NoRoom    string `json:"no_room,omitempty"`
 	// PeerCertificateExpired is replicated.Trouble.CertificateExpired.
 	PeerCertificateExpired bool `json:"peer_certificate_expired,omitempty"`
+	// Clones lists the members that this node has found to be running more than once.
+	Clones []replicated.Clone `json:"clones,omitempty"`
 	// NotInGossip is set if the gossip of the node that was asked does not list this one as alive.
 	// That is normal for a moment after a start, so it is not a warning. A finding reports it if
 	// it persists.

@@ -2,6 +2,8 @@ package health
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,6 +35,7 @@ type WarningCode string
 // The warning codes, from the most to the least severe.
 const (
 	WarnDiverged WarningCode = "diverged" // replicas have different states
+	WarnCloned   WarningCode = "cloned"   // several processes run as one member
 	// WarnPeerCertificate means that a node can open no new connections to other nodes.
 	WarnPeerCertificate WarningCode = "peer_certificate_expired"
 	// WarnClaimed means that the node started a new cluster but belongs to another.
@@ -135,6 +138,7 @@ func (c *ClusterStatus) addClusterWarnings() {
 	if c.Digests == DigestsDifferent {
 		c.warn(WarnDiverged, "", "the replicas have diverged: their states differ at the same log index")
 	}
+	c.checkClones()
 	for _, s := range c.Nodes {
 		if s.PeerCertificateExpired {
 			c.warn(WarnPeerCertificate, s.ID, "the peer certificate of %s, or its CA, has expired", s.ID)
@@ -163,6 +167,21 @@ func (c *ClusterStatus) addClusterWarnings() {
 		if names[s.ID]++; names[s.ID] == 2 {
 			c.warn(WarnName, s.ID, "two members are named %s: the node rejoined with an empty data directory, and the old member has not been removed yet", s.ID)
 		}
+	}
+}
+
+// checkClones adds one warning for each member that any node has found to be cloned.
+func (c *ClusterStatus) checkClones() {
+	peers := map[string][]string{}
+	for _, s := range c.Nodes {
+		for _, clone := range s.Clones {
+			peers[clone.Name] = append(peers[clone.Name], clone.Peers...)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(peers)) {
+		slices.Sort(peers[name])
+		c.warn(WarnCloned, name, "%s is running more than once, on copies of one data directory, with the peer addresses %s",
+			name, strings.Join(slices.Compact(peers[name]), " and "))
 	}
 }
 

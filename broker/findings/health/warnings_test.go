@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/triagemq/triagemq/broker/replicated"
+
 	"github.com/triagemq/triagemq/broker/internal/alarm"
 )
 
@@ -46,6 +48,11 @@ func TestWarnings(t *testing.T) {
 		"single node":                  {func(c *ClusterStatus) { c.Nodes = c.Nodes[:1] }, nil, DigestsEqual, 0},
 		"starting":                     {func(c *ClusterStatus) { c.Nodes, c.Leader = nil, "" }, []WarningCode{WarnStarting}, DigestsNone, 0},
 		"non-voter unreachable":        {func(c *ClusterStatus) { c.Nodes[2].Voter, c.Nodes[2].State = false, "unreachable" }, []WarningCode{WarnNoReserve, WarnUnreachable}, DigestsEqual, 0},
+		"a clone that two nodes have found": {func(c *ClusterStatus) {
+			c.Nodes[0].Clones = []replicated.Clone{{Name: "n3", Peers: []string{"a:1", "b:1"}}}
+			c.Nodes[1].Clones = c.Nodes[0].Clones
+		},
+			[]WarningCode{WarnCloned}, DigestsEqual, 1},
 		"expired peer certificate": {func(c *ClusterStatus) { c.Nodes[1].PeerCertificateExpired = true },
 			[]WarningCode{WarnPeerCertificate}, DigestsEqual, 1},
 		"no answers because of the node's own certificate": {func(c *ClusterStatus) {

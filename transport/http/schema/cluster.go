@@ -86,6 +86,8 @@ type NodeStatus struct {
 	// Whether its peer certificate, or the CA that issued it, has expired.
 	PeerCertificateExpired bool  `json:"peer_certificate_expired,omitempty"`
 	ClockAheadMillis       int64 `json:"clock_ahead_ms"` // how far its clock is ahead of the others
+	// The members that this node has found to be running more than once.
+	Clones []Clone `json:"clones,omitempty"`
 	// The time since the leader's last contact with it.
 	LastContactMillis *int64 `json:"last_contact_ms,omitempty"`
 	// Its site, which is `default` if the node names none.
@@ -100,6 +102,12 @@ type NodeStatus struct {
 	Lag *StandbyLag `json:"lag,omitempty"`
 	// For a standby, the time since it last heard from a leader, as reported by the standby itself.
 	LeaderContactMillis *int64 `json:"leader_contact_ms,omitempty"`
+}
+
+// Clone is a member that runs as several processes, on copies of one data directory.
+type Clone struct {
+	Name  string   `json:"name"`  // the member's name
+	Peers []string `json:"peers"` // the peer address of each process
 }
 
 // Digest is a hash of a node's state.

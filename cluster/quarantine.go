@@ -42,17 +42,22 @@ func quarantineIfUnusable(cfg *Config, cause error) error {
 	if err := awaitRemoteLeader(cfg); err != nil {
 		return fmt.Errorf("%w (the directory was left unchanged: %w)", cause, err)
 	}
-	setAside, causeKey := datadir.SetAside, "damage"
-	message := "moved the corrupt data directory aside; this node is rejoining the cluster as a new member; check the disk"
-	if !isCorrupt {
-		setAside, causeKey = datadir.SetAsideForSalvage, "cause"
-		message = "moved data that the cluster has lost aside; this node is rejoining the cluster as a new member; salvage the messages"
+	setAside := datadir.SetAsideForSalvage
+	if isCorrupt {
+		setAside = datadir.SetAside
 	}
 	plan, err := setAside(cfg.DataDir, cfg.NodeID)
 	if err != nil {
 		return fmt.Errorf("%w; cannot move it aside: %w", cause, err)
 	}
-	cfg.Logger.Error(message, causeKey, cause, "set_aside", filepath.Join(cfg.DataDir, plan.Folder), "new_id", plan.Next.Server)
+	log := cfg.Logger.With("set_aside", filepath.Join(cfg.DataDir, plan.Folder), "new_id", plan.Next.Server)
+	if isCorrupt {
+		log.Error("moved the corrupt data directory aside; this node is rejoining the cluster as a new member; check the disk",
+			"damage", cause)
+	} else {
+		log.Error("moved data that the cluster has lost aside; this node is rejoining the cluster as a new member",
+			"cause", cause)
+	}
 	return nil
 }
 

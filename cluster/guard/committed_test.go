@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// committedLog has the entries 5 and 6 of term 2, and 7 to 10 of term 4. They are committed up to 8.
+// committedLog has the entries 5 and 6 of term 2, and 7 to 10 of term 4. It is committed up to 8.
 func committedLog(t *testing.T) Committed {
 	logs := raft.NewInmemStore()
 	noError(t, logs.StoreLogs(slices.Concat(entries("own", 2, 5, 6), entries("own", 4, 7, 10))))

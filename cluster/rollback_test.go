@@ -244,3 +244,21 @@ func TestSnapshotRevealsATermWithTwoLeaders(t *testing.T) {
 		}
 	})
 }
+
+func TestEntriesThatAreOnlyInASnapshotAreNeverReplaced(t *testing.T) {
+	withPipeCluster(t, "E1 E2 E3", func(t *testing.T, c *pipeCluster) {
+		x := c.prepareIntact(2, 2)
+		payloads := c.continueWithoutIntact(120, true)
+		x.open().awaitApplied(payloads...)
+		if last, _ := x.group.stores.Logs.LastIndex(); last > 62 {
+			t.Fatalf("the log ends at entry %d, want the newest entries to be only in the snapshot", last)
+		}
+		_, err := x.group.instance().transport.Append(&raft.AppendEntriesRequest{
+			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("e2-id")},
+			Term:      9, PrevLogEntry: 99, PrevLogTerm: 3, Entries: sealedEntries(t, &raft.Log{Index: 100, Term: 9}),
+		})
+		if !errors.Is(err, guard.ErrRolledBack) || len(x.fatal) == 0 {
+			t.Errorf("Append() = %v, with %d fatal errors; want the node to stop with ErrRolledBack", err, len(x.fatal))
+		}
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/backlog"
 	"github.com/triagemq/triagemq/broker/backup"
 	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/replicated"
@@ -41,7 +42,7 @@ type Backup struct {
 // OpenBackup prepares a backup that contains everything that any node confirmed before the call. It
 // reads a snapshot on this node's disk, and takes one first unless a recent enough one exists. A
 // backup therefore puts no load on the leader, needs no second copy of the state in memory, and is
-// not affected by later entries.
+// not affected by later entries. It has no bytes of the messages that were removed from queues.
 //
 // OpenBackup returns ErrBusy if two backups are already in progress on this node, and wraps
 // ErrBackupMayBeStale if the node cannot catch up with a leader. Any other error means that this
@@ -82,12 +83,18 @@ func (n *Node) openBackup(ctx context.Context, allowStale bool) (*Backup, error)
 	var stateMillis int64
 	if mayBeStale {
 		n.replica.view(func(s *fsm.State) { index, stateMillis = max(index, s.Applied()), s.NowMillis() })
+	} else if index, err = n.indexAfterRemovals(ctx, index); err != nil {
+		return nil, err
 	}
 	s, err := n.log.FreshSnapshot(ctx, index)
 	if err != nil {
 		return nil, fmt.Errorf("cannot take a snapshot for the backup: %w", err)
 	}
-	b := &Backup{snapshot: s, SizeBytes: s.SizeBytes, MayBeStale: mayBeStale, in: bufio.NewReaderSize(s, backupBufferBytes)}
+	packed, err := withoutRemnants(s)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("cannot read the snapshot for the backup: %w", err), s.Close())
+	}
+	b := &Backup{snapshot: s, SizeBytes: s.SizeBytes, MayBeStale: mayBeStale, in: bufio.NewReaderSize(packed, backupBufferBytes)}
 	head, err := b.in.Peek(snapshotHeadBytes)
 	if err == nil || errors.Is(err, io.EOF) {
 		head, _ = datafile.StateOf(head)
@@ -104,6 +111,41 @@ func (n *Node) openBackup(ctx context.Context, allowStale bool) (*Backup, error)
 		}
 	}
 	return nil, errors.Join(err, s.Close())
+}
+
+// indexAfterRemovals waits for the removals that are in progress. It returns a log index, at least
+// index, from which snapshots lack their messages.
+func (n *Node) indexAfterRemovals(ctx context.Context, index uint64) (uint64, error) {
+	var removals fsm.Removals
+	n.replica.view(func(s *fsm.State) { removals = s.Removals() })
+	for {
+		var finished bool
+		var applied uint64
+		n.replica.view(func(s *fsm.State) { finished, applied = s.HasFinished(removals), s.Applied() })
+		if finished {
+			return max(index, applied), nil
+		}
+		step, cancel := context.WithTimeout(ctx, backupCatchUpTimeout)
+		err := n.applied.wait(step, applied+1, nil)
+		cancel()
+		if err != nil {
+			return 0, fmt.Errorf("the removal of purged or deleted messages makes no progress: %w", err)
+		}
+	}
+}
+
+// withoutRemnants returns a reader of a snapshot that omits the bytes of removed messages. Only
+// data files can have such bytes.
+func withoutRemnants(s replicated.Snapshot) (io.Reader, error) {
+	if len(s.Folder.Files) == 0 {
+		return s, nil
+	}
+	state, err := s.OpenState()
+	if err != nil {
+		return nil, err
+	}
+	defer state.Close()
+	return backlog.BlankRemnants(s, bufio.NewReader(state), s.Folder)
 }
 
 // backupIndex catches up with the leader, and returns the log index that a backup must include. If

@@ -146,6 +146,7 @@ func (g *Group) newestSnapshot() (s replicated.Snapshot, lastCommand uint64, err
 		return s, 0, errors.Join(err, source.Close())
 	}
 	s = replicated.Snapshot{ReadCloser: source, Cluster: g.Cluster(), Index: meta.Index, Term: meta.Term}
+	s.Folder, s.OpenState = source.Files.Folder, source.ReopenState
 	if last := g.lastCommandIndex(g.instance().raft.LastIndex()); last > meta.Index {
 		s.LastLogIndex = last
 	}

@@ -9,7 +9,7 @@
 //
 // Start reading at Files, which holds the files that one state has mapped. save.go decides which
 // files the next snapshot keeps, policy.go decides when to take a snapshot, and repair.go and
-// salvage.go handle corrupt files.
+// salvage.go handle corrupt files. blank.go keeps removed messages out of backups.
 //
 // The package starts no goroutines. Its only lock, in Files, is a leaf.
 package backlog

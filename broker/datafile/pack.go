@@ -181,6 +181,21 @@ func (r *verifyingReader) Read(b []byte) (n int, err error) {
 	return n, nil
 }
 
+// FilterPacked returns a reader of a stream that Pack has made of this directory, in which each
+// data file is read through the result of filter. A filter must keep the length and the checksum.
+func (d Folder) FilterPacked(packed io.Reader, filter func(f File, data io.Reader) io.Reader) (io.Reader, error) {
+	head := make([]byte, packHeadBytes)
+	if _, err := io.ReadFull(packed, head); err != nil {
+		return nil, err
+	}
+	stateBytes := binary.BigEndian.Uint64(head[len(packMagic)+1:])
+	readers := []io.Reader{bytes.NewReader(head), io.LimitReader(packed, int64(stateBytes))}
+	for _, f := range d.Files {
+		readers = append(readers, io.LimitReader(packed, fileHeadBytes), filter(f, io.LimitReader(packed, int64(f.Bytes))))
+	}
+	return io.MultiReader(append(readers, packed)...), nil
+}
+
 // StateOf takes the first bytes of a stream and returns the first bytes of the state in it. packed
 // reports whether data files or segments follow the state.
 func StateOf(head []byte) (state []byte, packed bool) {

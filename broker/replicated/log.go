@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"time"
+
+	"github.com/triagemq/triagemq/broker/datafile"
 )
 
 // Log is one node's view of the replicated log. Its methods are safe for concurrent use. A log
@@ -107,6 +109,12 @@ type Snapshot struct {
 	// LastLogIndex is the last entry for Machine.Apply in this node's log, committed or not. It is
 	// 0 if the snapshot includes all such entries.
 	LastLogIndex uint64
+
+	// Folder has the snapshot's files, and exists until Close.
+	Folder datafile.Folder
+	// OpenState opens a second reader of the output of Frozen.Save. It may be nil if Folder has no
+	// data files.
+	OpenState func() (io.ReadCloser, error)
 }
 
 // Peers gives access to the other servers of the cluster. Its methods are safe for concurrent use.

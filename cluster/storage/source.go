@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"io"
+	"os"
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
@@ -69,6 +70,18 @@ func (s *Source) State() (state io.Reader, index uint64, err error) {
 	state = bufio.NewReaderSize(s.state, 256<<10)
 	index, err = ReadHead(state)
 	return state, index, err
+}
+
+// ReopenState returns a second reader of the data that State returns.
+func (s *Source) ReopenState() (io.ReadCloser, error) {
+	state, err := os.Open(filepath.Join(s.Files.Path, StateFile))
+	if err != nil {
+		return nil, err
+	}
+	if _, err := ReadHead(state); err != nil {
+		return nil, errors.Join(err, state.Close())
+	}
+	return state, nil
 }
 
 // StateBytes returns the size of the data that State returns.

@@ -229,6 +229,8 @@ type frozenChunk struct {
 	data  []byte // the used part, or nil if there are no contents
 	block Block
 	open  bool // the store may append more
+
+	hasDead bool // data includes dead contents
 }
 
 // freeze pins the current chunks and returns them, indexed by chunk number.
@@ -239,6 +241,7 @@ func (c *chunkHeap) freeze() []frozenChunk {
 	for i := range c.chunks {
 		if k := &c.chunks[i]; k.contents > 0 {
 			frozen[i] = frozenChunk{data: k.data[:k.used], block: k.block, open: uint32(i) == c.fresh || uint32(i) == c.moved}
+			frozen[i].hasDead = k.live < k.used
 		}
 	}
 	return frozen

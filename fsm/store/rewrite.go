@@ -8,8 +8,8 @@ import (
 )
 
 // Rewrite writes the same kind of stream as Save, but refers to no earlier file. Save writes whole
-// chunks, including their dead contents. Rewrite packs the live contents into new chunks instead,
-// so that no byte of a freed message is written.
+// chunks, including their dead space. Rewrite packs the live contents into new chunks instead, so
+// that nothing of a freed message is written.
 //
 // It needs one chunk of memory, and 12 bytes per message. It does not verify the contents, whose
 // records keep their checksums. It may be called once per view, and Offload cannot follow it.

@@ -19,7 +19,7 @@ import (
 //	          | blocks of entry pages | digest Hi, Lo (uint64 each)
 //	blocks  = count | block..., indexed by chunk or page number
 //	block   = 0 for none, or: file | offset | length | CRC-32C (uint32)
-//	chunk   = content..., including dead ones
+//	chunk   = content..., including dead ones, which may be zeros
 //	content = message slot | length (both uint32, little endian)
 //	          | exchange | key | properties | body
 //	page    = bitmap of the 1024 slots (16 uint64, lowest bit first) | a record per used slot
@@ -107,7 +107,7 @@ func (f *Frozen) Save(w io.Writer, files FileWriter) (int64, error) {
 	}
 	s := saver{files: files, out: newSectionWriter(w)}
 	s.writeHead(f)
-	s.writeChunks(f.chunks)
+	s.writeChunks(f)
 	s.writeRecords(f, f.appendMessages)
 	f.saved = s.out.err == nil
 	return s.out.written, s.out.err
@@ -118,6 +118,7 @@ type saver struct {
 	files   FileWriter
 	out     *sectionWriter
 	scratch []byte
+	chunk   []byte // buffer for writeChunk
 }
 
 // writeHead writes the part of the stream that precedes the chunks.
@@ -141,17 +142,30 @@ func (s *saver) writeRecords(f *Frozen, appendMessages func(b []byte, slots []ui
 	s.out.flush()
 }
 
-func (s *saver) writeChunks(chunks []frozenChunk) {
-	s.out.write(binary.AppendUvarint(nil, uint64(len(chunks))))
-	for i := range chunks {
-		k := &chunks[i]
-		if old := k.block; k.data != nil && !s.files.Has(old.File) {
-			if k.block = s.append(k.data); s.out.err == nil && old.File != 0 && k.block.CRC != old.CRC {
-				s.out.err = fmt.Errorf("%w: %d bytes at offset %d of file %d", ErrChanged, old.Bytes, old.Offset, old.File)
-			}
+func (s *saver) writeChunks(f *Frozen) {
+	s.out.write(binary.AppendUvarint(nil, uint64(len(f.chunks))))
+	for i := range f.chunks {
+		k := &f.chunks[i]
+		if s.out.err == nil && k.data != nil && !s.files.Has(k.block.File) {
+			s.writeChunk(f, uint32(i))
 		}
 		s.writeBlockRef(k.block)
 	}
+}
+
+// writeChunk writes a chunk to a new file, with zeros in place of its dead contents.
+func (s *saver) writeChunk(f *Frozen, number uint32) {
+	k := &f.chunks[number]
+	if old := k.block; old.File != 0 && !old.Matches(k.data) {
+		s.out.err = fmt.Errorf("%w: %d bytes at offset %d of file %d", ErrChanged, old.Bytes, old.Offset, old.File)
+		return
+	}
+	data := k.data
+	if k.hasDead {
+		s.chunk = f.withoutRemnants(s.chunk, number)
+		data = s.chunk
+	}
+	k.block = s.append(data)
 }
 
 func (s *saver) writePages(used [][pageWords]uint64, saved []Block, appendRecords func(b []byte, slots []uint32) []byte) {

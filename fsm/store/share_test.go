@@ -156,12 +156,13 @@ func TestCorruptSharedMessagesAreRepaired(t *testing.T) {
 			m := s.Put(Content{RoutingKey: []byte("old key"), Body: body})
 			e := s.Queue(1).Push(m, ID{Index: 1}, Placement{})
 			s.Release(m)
-			s.Release(s.Put(Content{Body: []byte("neighbour")}))
+			neighbor := s.Put(Content{Body: []byte("neighbour")})
 			e = forward(s, e, 2, true)
 			whole := s.Copy(1, ID{Index: 2}, 0, 1<<20)
 			pushNumbered(s, 3, 600) // closes the first chunk
 			var disk memoryFiles
 			disk.offload(t, s)
+			s.Release(neighbor)
 			disk.files[1][bytes.Index(disk.files[1], []byte(c.damage))] ^= 1
 			if sound := s.IsSound(s.Info(e).Message); sound == c.unreadable {
 				t.Errorf("IsSound() = %t, want %t", sound, !c.unreadable)

@@ -270,6 +270,12 @@ type frozenSlab[T any] struct {
 	saved []Block
 }
 
+// has reports whether a slot is in use. Any number is valid.
+func (f *frozenSlab[T]) has(slot uint32) bool {
+	p, i := slot>>pageShift, slot%pageRecords
+	return slot != 0 && int(p) < len(f.used) && f.used[p][i/64]&(1<<(i%64)) != 0
+}
+
 func (f *frozenSlab[T]) at(slot uint32) *T {
 	return &f.pages[slot>>pageShift][slot&(pageRecords-1)]
 }

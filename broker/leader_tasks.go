@@ -27,6 +27,7 @@ func (l *leaderState) newTasks() []leaderTask {
 		{loop: l.scheduleLoop, wakeIf: never},
 		{loop: l.feedLoop, wakeIf: (*fsm.State).HasFeeds},
 		{loop: l.compactionLoop, wakeIf: never},
+		{loop: l.erasureLoop, wakeIf: never},
 	}
 	for i := range tasks {
 		tasks[i].woken = make(chan struct{}, 1)

@@ -59,6 +59,8 @@ func (n *Node) Answer(ctx context.Context, from string, request []byte) ([]byte,
 		return n.Beacon(), nil
 	case requestKafka:
 		return json.Marshal(n.ownKafkaAddrs())
+	case requestErasure:
+		return json.Marshal(n.ownErasure())
 	case requestLevel:
 		return n.answerLevel()
 	}

@@ -33,6 +33,7 @@ type replica struct {
 	fatal      func(error)
 	offloadNow chan struct{} // signals that contents should move to files now; capacity 1
 	replaced   atomic.Uint64 // how often the state has been replaced, which resets its counters
+	erasure    erasureProgress
 
 	// contentsMu is held together with mu to modify the state, and alone to copy message contents
 	// for another node. Apply releases it while it fetches a copy itself. Otherwise nodes that find

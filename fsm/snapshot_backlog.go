@@ -21,6 +21,7 @@ type Contents interface {
 	Copy(queue uint64, id store.ID, offset, sizeBytes uint32) []byte
 	Rewrite(store.Stranded, []byte) bool
 	ForgetDeparted()
+	ForgetAllDeparted()
 }
 
 // Contents returns the storage interface of the message store.

@@ -27,6 +27,8 @@ type Files struct {
 	corrupt map[uint32]bool
 	untidy  bool  // see Untidy
 	noLinks error // see NoLinks
+
+	unwanted []datafile.File // see ReplaceSomeOf
 }
 
 // Load reads a snapshot and maps its data files, if it has any. It does not read the message
@@ -154,4 +156,36 @@ func (f *Files) NoLinks() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.noLinks
+}
+
+// BytesLeftOf returns the size of those files of an earlier snapshot that are still in the set.
+func (f *Files) BytesLeftOf(old datafile.Folder) int64 {
+	return datafile.Folder{Files: f.leftOf(old)}.Bytes()
+}
+
+// ReplaceSomeOf makes the next Save copy the live messages out of some of the files that are left
+// of an earlier snapshot. It affects only that one call, so that a disk that has no room for the
+// copies does not make all snapshots fail.
+func (f *Files) ReplaceSomeOf(old datafile.Folder) {
+	left := f.leftOf(old)
+	count := 0
+	for sizeBytes := int64(0); count < len(left) && sizeBytes < datafile.FileBytes; count++ {
+		sizeBytes += int64(left[count].Bytes)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.unwanted = left[:count]
+}
+
+// leftOf relies on the files being sorted by number, and on new files having higher numbers.
+func (f *Files) leftOf(old datafile.Folder) (left []datafile.File) {
+	if len(old.Files) == 0 {
+		return nil
+	}
+	for _, file := range f.Folder().Files {
+		if file.Number <= old.Files[len(old.Files)-1].Number {
+			left = append(left, file)
+		}
+	}
+	return left
 }

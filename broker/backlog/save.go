@@ -31,7 +31,7 @@ const (
 func (f *Files) Save(sn *fsm.Snapshot, state io.Writer, to *datafile.Writer, pace Pace) (stateBytes int64, err error) {
 	folder := f.Folder()
 	w := &fileWriter{to: to, linked: map[uint32]bool{}, pacer: pacer{pace: pace, began: time.Now()}}
-	for _, file := range filesToKeep(f.intactFiles(), sn.FileUse()) {
+	for _, file := range filesToKeep(f.takeLinkable(), sn.FileUse()) {
 		switch err := to.Link(folder, file); {
 		case err == nil:
 			w.linked[file.Number] = true
@@ -93,11 +93,15 @@ func (w *fileWriter) Append(block []byte) (file, offset uint32, err error) {
 
 func (w *fileWriter) Has(file uint32) bool { return w.linked[file] }
 
-// intactFiles lists the files that are not marked as corrupt.
-func (f *Files) intactFiles() []datafile.File {
+// takeLinkable lists the files that are neither corrupt nor unwanted, and forgets the latter mark.
+func (f *Files) takeLinkable() []datafile.File {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(f.folder.Files), func(file datafile.File) bool { return f.corrupt[file.Number] })
+	unwanted := f.unwanted
+	f.unwanted = nil
+	return slices.DeleteFunc(slices.Clone(f.folder.Files), func(file datafile.File) bool {
+		return f.corrupt[file.Number] || slices.Contains(unwanted, file)
+	})
 }
 
 // filesToKeep selects the files that the next snapshot links, given the needed bytes of each file.

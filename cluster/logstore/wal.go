@@ -87,6 +87,7 @@ type segmentFiler struct {
 
 	deleting  sync.WaitGroup
 	createErr atomic.Pointer[error] // why the last Create failed
+	sealNext  atomic.Bool           // see WAL.Rotate
 }
 
 var _ types.SegmentFiler = (*segmentFiler)(nil)
@@ -99,7 +100,7 @@ func (f *segmentFiler) RecoverTail(info types.SegmentInfo) (types.SegmentWriter,
 	if err != nil {
 		return nil, err
 	}
-	return &segmentWriter{info: info, filer: f.inner, inner: w}, nil
+	return &segmentWriter{info: info, filer: f.inner, sealNext: &f.sealNext, inner: w}, nil
 }
 
 func (f *segmentFiler) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
@@ -108,7 +109,7 @@ func (f *segmentFiler) Create(info types.SegmentInfo) (types.SegmentWriter, erro
 		f.createErr.Store(&err)
 		return nil, err
 	}
-	return &segmentWriter{info: info, filer: f.inner, inner: w}, nil
+	return &segmentWriter{info: info, filer: f.inner, sealNext: &f.sealNext, inner: w}, nil
 }
 
 func (f *segmentFiler) Open(info types.SegmentInfo) (types.SegmentReader, error) {

@@ -2,6 +2,7 @@ package logstore
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft-wal/types"
 )
@@ -18,6 +19,8 @@ type segmentWriter struct {
 	info  types.SegmentInfo
 	filer types.SegmentFiler
 
+	sealNext *atomic.Bool // see WAL.Rotate
+
 	// mu is locked to replace inner, and read-locked by the methods that can run concurrently with
 	// the replacement.
 	mu    sync.RWMutex
@@ -30,6 +33,12 @@ func (w *segmentWriter) Append(entries []types.LogEntry) error {
 	reserveBatch(w.inner, w.info.BaseIndex, entries)
 	if err := w.inner.Append(entries); err != nil {
 		return err
+	}
+	// raft-wal starts the next segment whenever it finds this one sealed after an append.
+	if w.sealNext.Swap(false) {
+		if _, err := w.inner.ForceSeal(); err != nil {
+			return err
+		}
 	}
 	w.releaseIfSealed()
 	return nil

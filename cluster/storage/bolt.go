@@ -12,8 +12,17 @@ import (
 	"github.com/triagemq/triagemq/cluster/logstore"
 )
 
-// openBolt opens a bbolt file, which it creates if necessary.
+// openBolt opens a bbolt file that Close closes.
 func (s *Stores) openBolt(path string) (*raftboltdb.BoltStore, error) {
+	b, err := openBoltFile(path)
+	if err == nil {
+		s.closers = append(s.closers, b.Close)
+	}
+	return b, err
+}
+
+// openBoltFile opens a bbolt file, which it creates if necessary.
+func openBoltFile(path string) (*raftboltdb.BoltStore, error) {
 	_, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = createBolt(path)
@@ -21,11 +30,7 @@ func (s *Stores) openBolt(path string) (*raftboltdb.BoltStore, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, err := logstore.SafeOpen(func() (*raftboltdb.BoltStore, error) { return raftboltdb.NewBoltStore(path) })
-	if err == nil {
-		s.closers = append(s.closers, b.Close)
-	}
-	return b, err
+	return logstore.SafeOpen(func() (*raftboltdb.BoltStore, error) { return raftboltdb.NewBoltStore(path) })
 }
 
 // createBolt creates an empty bbolt file atomically. bbolt itself leaves a partial file if the disk

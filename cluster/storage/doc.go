@@ -6,6 +6,7 @@
 //     entries or votes (check.go). Start reading there.
 //   - Snapshots (snapshots.go, sink.go, source.go, reap.go) extends raft's file snapshot store.
 //     format.go defines the header of a snapshot's state.
+//   - boltLog (bolt_log.go) lets an erasure replace the file of a log that uses raft-boltdb.
 //   - Incoming (incoming.go) collects the stream segments of a snapshot that the node receives.
 //   - Usage (usage.go, installs.go) is the policy for snapshots and log compaction.
 //
@@ -13,6 +14,6 @@
 // node while they hold its directory's lock. The contents of entries and snapshots are opaque to
 // this package.
 //
-// The only goroutines are those of package logstore, and Stores.Close waits for them. The package
-// never holds two of its locks at once.
+// The only goroutines are those of package logstore, and Stores.Close waits for them. Only boltLog
+// holds two locks at once.
 package storage

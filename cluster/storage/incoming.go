@@ -193,6 +193,23 @@ func (in *Incoming) Prune(ctx context.Context) error {
 	return err
 }
 
+// Discard deletes the directory. It fails while the directory is in use. A transfer that has been
+// offered and has not begun then fails, and the leader repeats it.
+func (in *Incoming) Discard() error {
+	select {
+	case in.turn <- struct{}{}:
+		defer in.unlock()
+	default:
+		return errors.New("a snapshot is being received")
+	}
+	return in.clear()
+}
+
+func (in *Incoming) clear() error {
+	in.offered, in.held = map[string]bool{}, map[string]heldFile{}
+	return os.RemoveAll(in.folder.Path)
+}
+
 // clearUpTo deletes the directory, unless it is in use or for a snapshot that ends after index.
 func (in *Incoming) clearUpTo(index uint64) {
 	select {
@@ -202,7 +219,6 @@ func (in *Incoming) clearUpTo(index uint64) {
 		return
 	}
 	if in.index <= index {
-		in.offered, in.held = map[string]bool{}, map[string]heldFile{}
-		_ = os.RemoveAll(in.folder.Path) // The next snapshot tries again.
+		_ = in.clear() // The next snapshot tries again.
 	}
 }

@@ -38,6 +38,18 @@ func (s *Snapshots) reap() error {
 	return errors.Join(err, datadir.SyncFolder(s.Path))
 }
 
+// OnDisk returns the IDs of all snapshots that have a directory, including those that are
+// unreadable, or are being written or deleted.
+func (s *Snapshots) OnDisk() (ids []string, err error) {
+	entries, err := os.ReadDir(s.Path)
+	for _, e := range entries {
+		if e.IsDir() {
+			ids = append(ids, strings.TrimSuffix(e.Name(), tmpSuffix))
+		}
+	}
+	return ids, err
+}
+
 // remove deletes a snapshot. If the snapshot is open, it is deleted when it is closed.
 func (s *Snapshots) remove(id string) error {
 	s.mu.Lock()

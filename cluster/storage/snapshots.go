@@ -116,12 +116,12 @@ func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
 	return kept, err
 }
 
-// newestIndex returns the last index of the newest snapshot, or 0 if there is none.
-func (s *Snapshots) newestIndex() uint64 {
+// Newest describes the newest snapshot. The result is zero if there is none.
+func (s *Snapshots) Newest() raft.SnapshotMeta {
 	if list, _ := s.List(); len(list) > 0 {
-		return list[0].Index
+		return *list[0]
 	}
-	return 0
+	return raft.SnapshotMeta{}
 }
 
 // verifyMeta returns an error if a snapshot is already known to be unreadable, or if its metadata

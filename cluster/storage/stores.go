@@ -22,8 +22,18 @@ type Stores struct {
 	Logs      *logstore.Store
 	Stable    *logstore.StableStore
 	Snapshots *Snapshots
+	LogFiles  LogFiles // nil if the log is stored elsewhere
 
 	closers []func() error // in order of opening
+}
+
+// LogFiles gives control over the files of the log, which keep the bytes of deleted entries.
+type LogFiles interface {
+	// Rotate starts a new file, at the latest after the next write. Deleting the entries up to that
+	// write then deletes the older files.
+	Rotate() error
+	// OldestOnDisk returns an index before which no file has an entry, deleted or not.
+	OldestOnDisk() (uint64, error)
 }
 
 // Elsewhere provides stores for raft's log and vote that replace the files in the data directory.
@@ -81,14 +91,14 @@ func (s *Stores) openAll(cfg *Config) error {
 	}
 	s.Logs, err = logstore.Open(logstore.Config{
 		Inner: inner, Dir: cfg.Dir.File("log"), WriteBound: cfg.WriteBound, CacheBytes: cfg.CacheBytes, Fatal: cfg.Fatal,
-		KeepFrom: func() uint64 { return cfg.Usage.keepFrom(time.Now()) }, Covered: s.Snapshots.newestIndex(),
+		KeepFrom: func() uint64 { return cfg.Usage.keepFrom(time.Now()) }, Covered: s.Snapshots.Newest().Index,
 		NeedsFollower: cfg.NeedsFollower,
 	})
 	if err != nil {
 		return fmt.Errorf("checking the raft log: %w", err)
 	}
 	s.closers = append(s.closers, s.Logs.Close)
-	cfg.Usage.countSegments(cfg.Dir.File("log"), s.Snapshots.newestIndex())
+	cfg.Usage.countSegments(cfg.Dir.File("log"), s.Snapshots.Newest().Index)
 	vote, err := s.openStable(cfg)
 	if err != nil {
 		return fmt.Errorf("opening the stored raft vote: %w", err)
@@ -130,11 +140,15 @@ func (s *Stores) openLog(cfg *Config) (raft.LogStore, error) {
 		cfg.Logger.Warn("keeping the log store that the data directory was created with, although another one is configured", "log_store", string(kind))
 	}
 	if kind == Bolt {
-		return s.openBolt(bolt)
+		b, err := openBoltLog(bolt)
+		if err == nil {
+			s.LogFiles, s.closers = b, append(s.closers, b.Close)
+		}
+		return b, err
 	}
 	w, err := logstore.OpenWAL(dir, cfg.SegmentBytes, guard.Logger(cfg.Logger.Named("wal")))
 	if err == nil {
-		s.closers = append(s.closers, w.Close)
+		s.LogFiles, s.closers = w, append(s.closers, w.Close)
 	}
 	return w, err
 }

@@ -37,6 +37,7 @@ type Usage struct {
 	total             int64        // bytes applied by this process, after those of countSegments
 	lastIndex         uint64       // of the last entry in total
 	standbyBytes      func() int64 // see KeepForStandbys; may be nil
+	givenUp           uint64       // see GiveUpThrough
 	samples           []usageSample
 	cooldownUntil     time.Time // see coolingDownLocked
 }
@@ -187,6 +188,14 @@ func (u *Usage) Frees(liveBytes int64) int64 {
 	return u.sinceSnapshot + u.lastSnapshotBytes - liveBytes
 }
 
+// GiveUpThrough stops keeping the log up to index, except for a node that is receiving a snapshot
+// or has just received one.
+func (u *Usage) GiveUpThrough(index uint64) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.givenUp = index
+}
+
 // keepFrom returns the first index that compaction must keep, in addition to the last
 // guard.TrailingLogsMin entries. The log store calls it at compaction, not when the snapshot
 // starts, so that entries written meanwhile cannot displace those that a follower needs next.
@@ -198,7 +207,7 @@ func (u *Usage) keepFrom(now time.Time) uint64 {
 	u.mu.Lock()
 	u.pruneSamplesLocked(now)
 	if len(u.samples) > 0 {
-		from = u.samples[0].index + 1
+		from = max(u.samples[0].index, u.givenUp) + 1
 	}
 	oldestOffset := u.total - u.roomBytes/2
 	u.mu.Unlock()

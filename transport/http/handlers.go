@@ -21,6 +21,7 @@ type Broker interface {
 	standbyBackend
 	healthBackend
 	backupBackend
+	erasureBackend
 	vhostBackend
 	userBackend
 	accessKeyBackend
@@ -63,6 +64,7 @@ type handlers struct {
 	standby     *standbyHandlers
 	health      *healthHandlers
 	backup      *backupHandlers
+	erasure     *erasureHandlers
 	vhosts      *vhostHandlers
 	users       *userHandlers
 	accessKeys  *accessKeyHandlers
@@ -95,6 +97,7 @@ func newHandlers(b Broker) *handlers {
 	h.standby = &standbyHandlers{broker: b}
 	h.health = &healthHandlers{broker: b, nodes: h.nodes}
 	h.backup = &backupHandlers{broker: b, nodes: h.nodes}
+	h.erasure = &erasureHandlers{broker: b}
 	h.vhosts = &vhostHandlers{broker: b, nodes: h.nodes}
 	h.users = &userHandlers{broker: b, hashPassword: broker.HashPassword}
 	h.accessKeys = &accessKeyHandlers{broker: b, nodes: h.nodes}

@@ -105,6 +105,11 @@ func (h *handlers) routes() []route {
 			withOnlyParams().withBody(clusterBody).allowUnaudited().allowInactive(),
 		change("POST", "cluster/rename-site", requireAdmin, h.standby.renameSite, "rename a site").
 			withOnlyParams().withBody(clusterBody).allowUnaudited().allowInactive(),
+		get("cluster/erasure", requireAdmin, h.erasure.getStatus).withOnlyParams(columnsParam),
+		change("POST", "cluster/erasure", requireAdmin, h.erasure.begin, "erase deleted messages from the disks").
+			withOnlyParams().withBody(clusterBody),
+		change("PUT", "cluster/erasure/max-age", requireAdmin, h.erasure.putMaxAge,
+			"set the maximum age of deleted messages").withOnlyParams().withBody(clusterBody).withAuditDetails(maxAgeQuery),
 
 		get("standby", allowAnyUser, h.standby.getStatus).withOnlyParams(columnsParam).allowLoopback(),
 		change("POST", "standby/switch", requireAdmin, h.standby.beginSwitch, "switch the active site").

@@ -34,7 +34,8 @@ const sessionKeyParameter = "triagemq.session_key"
 
 // isInternalParameter reports whether a global parameter belongs to the broker and must be hidden.
 func isInternalParameter(parameter string) bool {
-	return parameter == sessionKeyParameter || strings.HasPrefix(parameter, loadedMarkerPrefix)
+	return parameter == sessionKeyParameter || strings.HasPrefix(parameter, loadedMarkerPrefix) ||
+		strings.HasPrefix(parameter, broker.ErasureParameterPrefix)
 }
 
 // sessionKey is the cluster's key for signing session tokens.

@@ -17,11 +17,22 @@ func Cluster() Command {
 			{Name: "members", Args: "[flags]", Summary: "list the nodes with their addresses, versions and replication progress", Run: listMembers,
 				Details: "The columns SQS and KAFKA appear if a node serves such clients. The command needs no " +
 					"login on the node's own machine."},
-			{Name: "set", Args: "--voters N [flags]", Summary: "set the highest number of voters", Run: setCluster,
-				Help: "Sets how many nodes of the active site vote, which is at most 5 by default. The other nodes are spares. " +
+			{Name: "set", Args: "--voters N | --erasure-max-age DURATION [flags]", Summary: "set the number of voters, or the maximum age of deleted messages", Run: setCluster,
+				Help: "--voters sets how many nodes of the active site vote, which is at most 5 by default. The other nodes are spares. " +
 					"They serve clients, and take the vote of a voter that has been silent for a minute. More voters " +
-					"tolerate more simultaneous failures, but each confirm waits for more disks.",
-				Example: "triagemq cluster set --voters 3"},
+					"tolerate more simultaneous failures, but each confirm waits for more disks.\n\n" +
+					"--erasure-max-age makes the cluster do the work of \"triagemq cluster erase-deleted\" whenever half " +
+					"of that time has passed.",
+				Example: "triagemq cluster set --voters 3\ntriagemq cluster set --erasure-max-age 30d"},
+			{Name: "erase-deleted", Args: "[--status] [flags]", Summary: "erase the remnants of deleted messages from all disks", Run: eraseDeleted,
+				Help: "Makes every node, including standbys, rewrite its files without the messages that have been consumed or " +
+					"permanently deleted. Queued messages are not affected, and clients stay connected.\n\n" +
+					"The command waits and shows each node's progress. The exit code is 0 only if every member is done. " +
+					"It is 4 if a node has old data that was set aside, and 5 if a node has not finished. A node that " +
+					"is down does its part when it returns.",
+				Example: "triagemq cluster erase-deleted\ntriagemq cluster erase-deleted --status",
+				Details: "You need the administrator tag. Messages that can still be restored with an undo, job records, " +
+					"the audit log and earlier backups stay."},
 			{Name: "rename-site", Args: "OLD NEW [flags]", Summary: "give a site another name", Run: renameSite,
 				Help: "Changes the name that the cluster has recorded for a site. Clients stay connected. Give the site's " +
 					"nodes --site NEW before or afterward, because a node that joins with another --site becomes a " +

@@ -14,12 +14,17 @@ import (
 func setCluster(in *Invocation) error {
 	cmd := in.newAPICommand()
 	voters := cmd.fs.Int("voters", 0, "highest `number` of voters: 3, 5 or 7")
+	maxAge := optionalFlag(cmd.fs, "erasure-max-age",
+		"longest `duration` that deleted messages stay on the nodes' disks, such as 30d; 0 means no limit")
 	asJSON := cmd.fs.Bool("json", false, "print the result as JSON")
 	if _, err := cmd.open(0); err != nil {
 		return err
 	}
-	if *voters == 0 {
-		return exit.UsageErrorf("give --voters 3, 5 or 7")
+	if (*voters != 0) == maxAge.given {
+		return exit.UsageErrorf("give --voters 3, 5 or 7, or else --erasure-max-age DURATION")
+	}
+	if maxAge.given {
+		return setErasureMaxAge(cmd, maxAge.value, *asJSON)
 	}
 	if err := replicated.CheckVotersMax(*voters); err != nil {
 		return exit.UsageErrorf("--voters %d: %w", *voters, err)

@@ -84,3 +84,25 @@ operations:
     body: SiteRenaming
     responses: {204: ""}
     description: Gives a site a new name.
+
+  - summary: Get the state of the erasure
+    routes:
+      - GET cluster/erasure getErasure
+    responses: {200: ErasureStatus}
+    description: Returns how far each member is with erasing deleted messages from its disk.
+
+  - summary: Erase deleted messages
+    routes:
+      - POST cluster/erasure beginErasure
+    body: Table
+    responses: {200: ErasureStart}
+    description: >-
+      Makes every member erase the messages that have been removed so far from its disk, and
+      responds at once. The body is `{}`.
+
+  - summary: Set the maximum age of deleted messages
+    routes:
+      - PUT cluster/erasure/max-age putErasureMaxAge
+    body: ErasureMaxAge
+    responses: {204: ""}
+    description: Makes the cluster begin an erasure whenever half of this time has passed.

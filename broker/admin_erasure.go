@@ -93,12 +93,12 @@ func (n *Node) BeginErasure(ctx context.Context) (index uint64, err error) {
 	if !n.isAttached() {
 		return 0, ErrStarting
 	}
-	mark := erasureMark{Cluster: n.log.Cluster(), AtMillis: n.ClusterMillis()}
 	// This node has applied all earlier removals once it has applied an entry of its own.
 	if err := n.addEmptyEntry(ctx); err != nil {
 		return 0, err
 	}
-	n.replica.view(func(s *fsm.State) { mark.Index = s.Applied() })
+	mark := erasureMark{Cluster: n.log.Cluster()}
+	n.replica.view(func(s *fsm.State) { mark.Index, mark.AtMillis = s.Applied(), s.NowMillis() })
 	return mark.Index, n.putErasureRecord(ctx, erasureRequestedParameter, mark)
 }
 

@@ -7,14 +7,14 @@ import "context"
 func (l *leaderState) erasureLoop(<-chan struct{}) {
 	for sleep(l.ctx, erasurePollInterval) {
 		ctx, cancel := context.WithTimeout(l.ctx, erasureCallTimeout)
-		if err := l.node.advanceErasure(ctx); err != nil {
+		if err := l.node.advanceErasure(ctx, l.clock.NowMillis()); err != nil {
 			l.node.logger.Debug("cannot record the state of an erasure; will retry", "error", err)
 		}
 		cancel()
 	}
 }
 
-func (n *Node) advanceErasure(ctx context.Context) error {
+func (n *Node) advanceErasure(ctx context.Context, nowMillis int64) error {
 	records := n.erasureRecords()
 	var unfinished []string
 	if records.isPending() {
@@ -29,12 +29,12 @@ func (n *Node) advanceErasure(ctx context.Context) error {
 			}
 		}
 	}
-	if records.maxAgeMillis <= 0 || !records.isDue(n.ClusterMillis()) {
+	if records.maxAgeMillis <= 0 || !records.isDue(nowMillis) {
 		return nil
 	}
 	_, err := n.BeginErasure(ctx)
 	if err == nil && len(unfinished) > 0 {
-		n.logger.Error("some nodes keep removed messages beyond the maximum age; run triagemq cluster erase-deleted --status",
+		n.logger.Error("some nodes have not finished the last erasure, and may exceed the maximum age; run triagemq cluster erase-deleted --status",
 			"nodes", unfinished)
 	}
 	return err

@@ -103,6 +103,7 @@ type memNode struct {
 
 	fence          atomic.Pointer[replicated.Fence]
 	snapshotsAsked atomic.Int32 // calls of AskSnapshot
+	erasures       atomic.Int64 // calls of EraseHistory
 	calls          atomic.Int32 // requests that the node has sent with Call
 	hadNoLeader    atomic.Bool  // the node has had no contact with a leader since it started
 }

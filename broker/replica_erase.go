@@ -15,7 +15,7 @@ import (
 
 // A node erases removed messages by replacing every file that could hold them. It stores nothing
 // about that. If it restarts, or gets its files from another node, before the whole cluster has
-// finished (admin_erasure.go), it starts again. See "Erasure" in docs/design/state.md.
+// finished (admin_erasure.go), it starts again. docs/design/state.md has the reasons.
 
 const (
 	erasurePollInterval = 500 * time.Millisecond

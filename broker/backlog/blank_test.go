@@ -201,3 +201,37 @@ func TestNewFilesHaveNoRemnants(t *testing.T) {
 	}
 	n.checkRestores(packed)
 }
+
+func TestReplaceSomeOf(t *testing.T) {
+	n := newNode(t)
+	n.snapshot()
+	n.purge()
+	old := n.files.Folder()
+	n.snapshot()
+	if left := n.files.BytesLeftOf(old); left != old.Bytes() {
+		t.Fatalf("an ordinary snapshot leaves %d bytes of the old files, want all %d", left, old.Bytes())
+	}
+	n.files.ReplaceSomeOf(old)
+	n.snapshot()
+	if left := n.files.BytesLeftOf(old); left != 0 {
+		t.Errorf("%d bytes of the old files are left", left)
+	}
+	packed := n.read(n.packed())
+	if bytes.Contains(packed, []byte(removedWord)) {
+		t.Error("the snapshot contains a removed message")
+	}
+	n.checkRestores(packed)
+}
+
+func TestReplaceSomeOfIsBounded(t *testing.T) {
+	var f Files
+	for number := range uint32(5) {
+		f.folder.Files = append(f.folder.Files, datafile.File{Number: number + 1, Bytes: datafile.FileBytes / 2})
+	}
+	f.ReplaceSomeOf(f.folder)
+	for _, want := range []int{3, 5} {
+		if linked := f.takeLinkable(); len(linked) != want {
+			t.Errorf("a snapshot may link %d files, want %d", len(linked), want)
+		}
+	}
+}

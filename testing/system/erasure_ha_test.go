@@ -173,7 +173,7 @@ func testErasure(t *testing.T, store string) {
 	if q := must(channel(t, asked).QueueDeclarePassive("renewals", true, false, false, false, nil))(t); q.Messages > 0 {
 		t.Errorf("%d delayed jobs have become ready", q.Messages)
 	}
-	triagemq(t, 0, "", "message", "hurry", "renewals", "--all", "--yes", "--url", url)
+	triagemq(t, 0, "", "message", "hurry", "renewals", "--yes", "--url", url)
 	for _, n := range c.Site(harness.East) {
 		checkRenewals(t, n)
 	}
@@ -195,25 +195,32 @@ func holdSnapshot(t *testing.T, n *harness.Node) (release func()) {
 }
 
 // TestHAErasureByMaxAge sets a maximum age, which begins the first erasure at once. That erasure
-// has to wait for a backup, and must not disconnect the client of any node.
+// has to wait for a backup, and must not disturb the clients of any node.
 func TestHAErasureByMaxAge(t *testing.T) {
-	c := harness.Start(t, 3, "--offload-after", "1s")
+	for _, store := range []string{"wal", "boltdb"} {
+		t.Run(store, func(t *testing.T) { testErasureByMaxAge(t, store) })
+	}
+}
+
+func testErasureByMaxAge(t *testing.T, store string) {
+	c := harness.Start(t, 3, "--log-store", store, "--offload-after", "1s")
 	fillForErasure(t, c)
 	n := c.Nodes[0]
 	release := holdSnapshot(t, n)
 	removeMarked(t, n)
-	var clients []*amqp.Connection
-	for _, n := range c.Nodes {
-		clients = append(clients, dial(t, n))
-	}
+	load := must(harness.StartLoad(t.Context(), harness.LoadConfig{
+		Queue: "work", Publishers: c.Nodes, Consumers: c.Nodes, Pause: time.Millisecond,
+	}))(t)
+	awaitProgress(t, load, 200)
 	triagemq(t, 0, "every 12", "cluster", "set", "--erasure-max-age", "1d", "--url", "http://"+n.HTTP)
 	awaitErasure(t, n, n.Name, func(n schema.NodeErasure) bool { return strings.Contains(n.Activity, "waiting for a backup") })
 	release()
 	awaitErasureComplete(t, n)
 	checkErased(t, c.Nodes...)
-	for i, conn := range clients {
-		if conn.IsClosed() {
-			t.Errorf("the client of %s was disconnected", c.Nodes[i].Name)
-		}
+	load.StopPublishing()
+	check(t, load.Drain(within(t, time.Minute)))
+	if lost := load.Ledger.Disconnects(); len(lost) > 0 {
+		t.Errorf("clients were disconnected: %v", lost)
 	}
+	checkLedger(t, load)
 }

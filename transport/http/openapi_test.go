@@ -80,6 +80,7 @@ func TestSchemaMirrorsTheBroker(t *testing.T) {
 	for _, pair := range [][2]any{
 		{schema.ClusterStatus{}, broker.ClusterStatus{}},
 		{schema.StandbyStatus{}, broker.StandbyStatus{}},
+		{schema.ErasureStatus{}, broker.ErasureStatus{}},
 		{schema.Promotion{}, promotionJSON{}},
 		{schema.Reach{}, replicated.Reach{}},
 	} {

@@ -17,7 +17,7 @@ func Cluster() Command {
 			{Name: "members", Args: "[flags]", Summary: "list the nodes with their addresses, versions and replication progress", Run: listMembers,
 				Details: "The columns SQS and KAFKA appear if a node serves such clients. The command needs no " +
 					"login on the node's own machine."},
-			{Name: "set", Args: "--voters N | --erasure-max-age DURATION [flags]", Summary: "set the number of voters, or the maximum age of deleted messages", Run: setCluster,
+			{Name: "set", Args: "[--voters N] [--erasure-max-age DURATION] [flags]", Summary: "set the number of voters, or the maximum age of deleted messages", Run: setCluster,
 				Help: "--voters sets how many nodes of the active site vote, which is at most 5 by default. The other nodes are spares. " +
 					"They serve clients, and take the vote of a voter that has been silent for a minute. More voters " +
 					"tolerate more simultaneous failures, but each confirm waits for more disks.\n\n" +

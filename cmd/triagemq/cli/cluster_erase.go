@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
-	"github.com/triagemq/triagemq/broker/phrase"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
@@ -185,32 +183,4 @@ func (e *erasure) outcome() error {
 		return &exit.Error{Code: exit.Unknown, Err: err}
 	}
 	return nil
-}
-
-// setErasureMaxAge is "cluster set --erasure-max-age".
-func setErasureMaxAge(cmd *apiCommand, value string, asJSON bool) error {
-	age, err := phrase.ParseDuration(value)
-	if err != nil {
-		return exit.UsageErrorf("--erasure-max-age %s: expected a duration such as 30d, or 0 for none", value)
-	}
-	request := schema.ErasureMaxAge{MaxAgeMillis: age.Milliseconds()}
-	if age != 0 && request.MaxAgeMillis == 0 {
-		request.MaxAgeMillis = 1 // too short, instead of none
-	}
-	if err := broker.CheckErasureMaxAge(request.MaxAgeMillis); err != nil {
-		return exit.UsageErrorf("--erasure-max-age %s: %w", value, err)
-	}
-	body := fmt.Appendf(nil, `{"max_age_ms":%d}`, request.MaxAgeMillis)
-	err = cmd.Call(cmd.in.Context, http.MethodPut, erasurePath+"/max-age", body, nil)
-	switch {
-	case err != nil:
-	case asJSON:
-		err = output.PrintJSON(cmd.in.Stdout, request)
-	case age == 0:
-		_, err = output.Println(cmd.in.Stdout, "Deleted messages no longer have a maximum age.")
-	default:
-		_, err = output.Printf(cmd.in.Stdout, "Set the maximum age of deleted messages to %s. An erasure begins every %s.\n",
-			output.Duration(age), output.Duration(age/2))
-	}
-	return err
 }

@@ -54,7 +54,7 @@ func TestCheckErasureMaxAge(t *testing.T) {
 	}
 }
 
-// TestErasureEndsWithTheState checks that a node is no longer done once it has another node's files.
+// TestErasureEndsWithTheState checks that a node that gets the files of another is no longer done.
 func TestErasureEndsWithTheState(t *testing.T) {
 	var r replica
 	r.erasure.finish(7, 0)

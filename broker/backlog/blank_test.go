@@ -228,8 +228,12 @@ func TestReplaceSomeOfIsBounded(t *testing.T) {
 	for number := range uint32(5) {
 		f.folder.Files = append(f.folder.Files, datafile.File{Number: number + 1, Bytes: datafile.FileBytes / 2})
 	}
+	if left := f.BytesLeftOf(datafile.Folder{}); left != 0 {
+		t.Errorf("%d bytes are left of a snapshot without files", left)
+	}
+	f.markCorrupt(f.folder.Files[4])
 	f.ReplaceSomeOf(f.folder)
-	for _, want := range []int{3, 5} {
+	for _, want := range []int{2, 4} {
 		if linked := f.takeLinkable(); len(linked) != want {
 			t.Errorf("a snapshot may link %d files, want %d", len(linked), want)
 		}

@@ -71,6 +71,8 @@ func TestBoltLogReplacesItsFile(t *testing.T) {
 	l.check(l.DeleteRange(3, 3))
 	l.add("later", 7, 7)
 	l.expect("new new other later", 4)
+	l.add("undone", 8, 8)
+	l.check(l.DeleteRange(8, 8))
 
 	l.check(l.Close())
 	data, err := os.ReadFile(l.path)

@@ -13,6 +13,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/testing/faketime"
 )
 
@@ -102,6 +103,29 @@ func TestIndexAfterRemovals(t *testing.T) {
 			t.Errorf("indexAfterRemovals() = %d, but the purge ends at %d", got, want)
 		}
 	})
+}
+
+func TestStreamsWithRemnants(t *testing.T) {
+	n := &Node{replica: &replica{state: fsm.New(fsm.Options{}), files: new(backlog.Files)}}
+	session, channel := command.Ref{Conn: 1}, command.Ref{Conn: 1, Channel: 1, Incarnation: 1}
+	batch := (&command.OpenSession{Ref: session, VHost: "/"}).Append(nil)
+	batch = (&command.OpenChannel{Ref: channel}).Append(batch)
+	arguments := content.Table{{Name: "x-queue-type", Value: "stream"}}.Append(nil)
+	for name, before := range map[string]int64{"whole": 0, "trimmed": 1, "emptied": command.EndOffset} {
+		batch = (&command.DeclareQueue{Ref: channel, Name: name, Durable: true, Arguments: arguments}).Append(batch)
+		publish := command.Publish{Ref: channel, RoutingKey: []byte(name), Properties: new(content.Properties).Append(nil)}
+		batch = publish.Append(publish.Append(batch))
+		partitions := []command.RecordsBefore{{Topic: name, Offset: before}}
+		batch = (&command.DeleteRecords{Ref: session, Partitions: partitions}).Append(batch)
+	}
+	origin := command.Origin{Node: "n1", Boot: 1}
+	n.replica.apply(1, command.AppendEntry(nil, 1, [][]byte{command.AppendFeatureLevel(nil, feature.Level6)}))
+	n.replica.apply(2, command.AppendEntry(nil, 1, [][]byte{
+		command.AppendOriginOpen(nil, origin), command.AppendBatch(nil, origin, 1, batch),
+	}))
+	if got, want := n.streamsWithRemnants(), []ErasureStream{{"/", "trimmed"}}; !slices.Equal(got, want) {
+		t.Errorf("streamsWithRemnants() = %v, want %v", got, want)
+	}
 }
 
 // The log of these tests is in memory, so an erasure only has to be counted.

@@ -61,6 +61,8 @@ func (n *Node) Answer(ctx context.Context, from string, request []byte) ([]byte,
 		return json.Marshal(n.ownKafkaAddrs())
 	case requestSetClock:
 		return n.answerSetClock(ctx)
+	case requestErasure:
+		return json.Marshal(n.ownErasure())
 	case requestLevel:
 		return n.answerLevel()
 	}

@@ -93,6 +93,9 @@ func (n *Node) BeginErasure(ctx context.Context) (index uint64, err error) {
 	if !n.isAttached() {
 		return 0, ErrStarting
 	}
+	if n.cfg.RepairMode {
+		return 0, fmt.Errorf("%w: %w", ErrInvalid, ErrRepairMode)
+	}
 	// This node has applied all earlier removals once it has applied an entry of its own.
 	if err := n.addEmptyEntry(ctx); err != nil {
 		return 0, err

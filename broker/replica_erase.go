@@ -57,7 +57,7 @@ func (r *replica) erased() (index uint64, activity string) {
 // eraseLoop performs this node's part of each erasure that the cluster requests.
 func (n *Node) eraseLoop(ctx context.Context) {
 	log, ok := n.log.(replicated.Eraser)
-	if !ok {
+	if !ok || n.cfg.RepairMode {
 		return
 	}
 	for sleep(ctx, erasurePollInterval) {

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/triagemq/triagemq/broker/backlog"
@@ -21,11 +20,8 @@ const (
 
 // offloadLoop requests the snapshots that move a backlog from memory to data files, and those that
 // delete the files of a drained backlog or of dropped stream segments. It also compacts message
-// memory when too few entries arrive for Apply to do so, and runs eraseLoop.
+// memory when too few entries arrive for Apply to do so.
 func (n *Node) offloadLoop(ctx context.Context) {
-	var eraser sync.WaitGroup
-	defer eraser.Wait()
-	eraser.Go(func() { n.eraseLoop(ctx) })
 	timer := time.NewTimer(offloadInterval)
 	defer timer.Stop()
 	forget := time.NewTicker(forgetDepartedInterval)

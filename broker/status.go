@@ -57,6 +57,7 @@ func (r *statusReporter) status() NodeStatus {
 		ClaimedBy:       trouble.ClaimedBy,
 		NoRoom:          trouble.NoRoom,
 		Clones:          trouble.Clones,
+		RepairMode:      r.cfg.RepairMode,
 	}
 	s.LeaderContactMillis, s.PeerCertificateExpired = r.leaderContactMillis(), trouble.CertificateExpired
 	if r.cfg.HTTPLocal {

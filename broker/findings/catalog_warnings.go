@@ -53,6 +53,10 @@ var clusterWarningSection = section{
 			meaning: "An election is in progress, or the node is cut off from the leader.",
 		},
 		{
+			code: Code(health.WarnRepairMode), harm: harmCluster,
+			meaning: "A node runs in [repair mode](../operations/repair.md#what-repair-mode-does).",
+		},
+		{
 			code: Code(health.WarnUnreachable), harm: harmCluster,
 			meaning: "A node is not responding.",
 		},

@@ -60,6 +60,10 @@ var adviceFor = map[WarningCode]advice{
 		impact: "publishes and acknowledgements wait until there is a leader. No messages are lost",
 		remedy: "wait a few seconds for the election. If the warning persists, check the nodes' logs, and look for clock problems, hung disks and firewalls that block traffic in one direction",
 	},
+	WarnRepairMode: {
+		impact: "the node serves no clients. While it is the leader, no timers run and no node is ready",
+		remedy: "finish the repair, and restart all nodes without --repair-mode",
+	},
 	WarnUnreachable: {
 		impact: "as long as the other nodes have a quorum, they have all messages and can serve this node's clients",
 		remedy: "check that the node's process is running, read the end of its log, and check that its peer port is reachable in both directions",

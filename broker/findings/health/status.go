@@ -76,6 +76,7 @@ type NodeStatus struct {
 	NoRoom    string `json:"no_room,omitempty"`
 	// PeerCertificateExpired is replicated.Trouble.CertificateExpired.
 	PeerCertificateExpired bool `json:"peer_certificate_expired,omitempty"`
+	RepairMode             bool `json:"repair_mode,omitempty"` // it runs with --repair-mode
 	// Clones lists the members that this node has found to be running more than once.
 	Clones []replicated.Clone `json:"clones,omitempty"`
 	// NotInGossip is set if the gossip of the node that was asked does not list this one as alive.

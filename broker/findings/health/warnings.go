@@ -43,6 +43,7 @@ const (
 	WarnStarting      WarningCode = "starting"       // the node has no list of members yet
 	WarnNoQuorum      WarningCode = "no_quorum"      // fewer than a quorum of voters answer
 	WarnNoLeader      WarningCode = "no_leader"      // writes are stalled
+	WarnRepairMode    WarningCode = "repair_mode"    // a node serves no clients on purpose
 	WarnUnreachable   WarningCode = "unreachable"    // a node does not answer
 	WarnNoReserve     WarningCode = "no_reserve"     // one more failure would stop writes
 	WarnAlarm         WarningCode = "alarm"          // a node is low on memory or disk space
@@ -195,6 +196,9 @@ func (c *ClusterStatus) addNodeWarnings(s *NodeStatus) {
 		c.warn(WarnUnreachable, s.ID, "%s is unreachable from %s", s.ID, c.Asked)
 	case len(s.Alarms) > 0:
 		c.warn(WarnAlarm, s.ID, "an alarm on %s is blocking publishers on all nodes: %s", s.ID, s.alarmReason())
+	}
+	if s.RepairMode {
+		c.warn(WarnRepairMode, s.ID, "%s is in repair mode", s.ID)
 	}
 	if s.DamagedMessages > 0 {
 		c.warn(WarnDamaged, s.ID, "%s has corrupt messages on disk (%d), and no reachable node has a copy of them", s.ID, s.DamagedMessages)

@@ -28,7 +28,7 @@ func Cluster() Command {
 				Help: "Makes every node, including standbys, rewrite its files without the messages that have been consumed or " +
 					"permanently deleted. Queued messages are not affected, and clients stay connected.\n\n" +
 					"The command waits and shows each node's progress. The exit code is 0 only if every member is done. " +
-					"It is 4 if a node has old data that was set aside, and 5 if a node has not finished. A node that " +
+					"It is 4 if deleted messages stay in a stream or in data that was set aside, and 5 if a node has not finished. A node that " +
 					"is down does its part when it returns.",
 				Example: "triagemq cluster erase-deleted\ntriagemq cluster erase-deleted --status",
 				Details: "You need the administrator tag. Messages that can still be restored with an undo, job records, " +

@@ -178,6 +178,9 @@ func (e *erasure) outcome() error {
 	case len(setAside) > 0:
 		err := errors.New("data that was set aside may still have deleted messages. Delete it when you no longer need it. " + check)
 		return &exit.Error{Code: exit.Unhealthy, Err: err}
+	case len(e.status.StreamsWithRemnants) > 0:
+		err := errors.New("some streams still have deleted messages. Delete those streams, or wait for their retention. " + check)
+		return &exit.Error{Code: exit.Unhealthy, Err: err}
 	case len(unreachable) > 0:
 		err := fmt.Errorf("cannot ask %s for data that was set aside. %s", strings.Join(unreachable, ", "), check)
 		return &exit.Error{Code: exit.Unknown, Err: err}

@@ -97,7 +97,8 @@ type NodeStatus struct {
 	NoRoom string `json:"no_room,omitempty"`
 	// Whether its peer certificate, or the CA that issued it, has expired.
 	PeerCertificateExpired bool  `json:"peer_certificate_expired,omitempty"`
-	ClockAheadMillis       int64 `json:"clock_ahead_ms"` // how far its clock is ahead of the others
+	RepairMode             bool  `json:"repair_mode,omitempty"` // whether it runs with `--repair-mode`
+	ClockAheadMillis       int64 `json:"clock_ahead_ms"`        // how far its clock is ahead of the others
 	// The members that this node has found to be running more than once.
 	Clones []Clone `json:"clones,omitempty"`
 	// The time since the leader's last contact with it.

@@ -53,6 +53,10 @@ func TestWarnings(t *testing.T) {
 			c.Nodes[1].Clones = c.Nodes[0].Clones
 		},
 			[]WarningCode{WarnCloned}, DigestsEqual, 1},
+		"repair mode": {func(c *ClusterStatus) { c.Nodes[1].RepairMode = true }, []WarningCode{WarnRepairMode}, DigestsEqual, 1},
+		"the cluster's clock is behind": {func(c *ClusterStatus) { c.Clock.AheadMillis = -10_000 },
+			[]WarningCode{WarnClusterClock}, DigestsEqual, 1},
+		"the cluster's clock is nearly right": {func(c *ClusterStatus) { c.Clock.AheadMillis = 9_999 }, nil, DigestsEqual, 1},
 		"expired peer certificate": {func(c *ClusterStatus) { c.Nodes[1].PeerCertificateExpired = true },
 			[]WarningCode{WarnPeerCertificate}, DigestsEqual, 1},
 		"no answers because of the node's own certificate": {func(c *ClusterStatus) {

@@ -83,6 +83,8 @@ func (n *Node) openBackup(ctx context.Context, allowStale bool) (*Backup, error)
 	var stateMillis int64
 	if mayBeStale {
 		n.replica.view(func(s *fsm.State) { index, stateMillis = max(index, s.Applied()), s.NowMillis() })
+	} else if _, paused := n.timerPause(); paused {
+		n.logger.Info("this backup may contain purged messages, because repair mode does not finish purges")
 	} else if index, err = n.indexAfterRemovals(ctx, index); err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ func (n *Node) clockStatus() (status ClockStatus) {
 	}
 	status.AheadMillis = reading.Millis - n.medianWallMillis()
 	n.replica.view(func(s *fsm.State) {
-		status.StreamsAhead = s.StreamsAhead()
+		status.StreamsAhead = s.StreamsAhead(reading.Millis)
 		if s.AreJobsPaused() {
 			status.PausedMillis = max(s.Clock().PausedUntilMillis-reading.Millis, 0)
 		}

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -28,28 +29,28 @@ const (
 // clock, then the whole cluster was down, and only the wall clocks can tell for how long.
 func (l *leaderState) startClock(ctx context.Context) {
 	state := l.node.stateClock()
-	startMillis, isContinued := l.node.termStartMillis(ctx, state)
-	l.clock = clock.NewVirtual(max(startMillis, state.NowMillis))
-	l.stepper.count, l.stepper.agreedIndex = state.Steps, l.node.applied.get()
-	if !isContinued && startMillis-state.NowMillis >= clock.FarOff.Milliseconds() {
-		l.pauseTimers(state.NowMillis, startMillis)
+	start, isContinued := l.node.termStart(ctx, state)
+	l.clock = clock.NewVirtual(max(start.Millis, state.NowMillis))
+	l.stepper.count, l.stepper.agreedIndex = state.Steps, cmp.Or(start.AgreedIndex, l.node.applied.get())
+	if !isContinued && start.Millis-state.NowMillis >= clock.FarOff.Milliseconds() {
+		l.pauseTimers(state.NowMillis, start.Millis)
 	}
 }
 
-// termStartMillis returns the virtual time at which a term begins. It continues the previous
+// termStart returns the virtual time at which a term begins. It continues the previous
 // leader's clock if there is an estimate of it. Otherwise it uses the median of the voters' wall
 // clocks minus the lag in the log.
 //
 // A new leader usually has the clocks from its predecessor's beacons. After a restart it fetches
 // them.
-func (n *Node) termStartMillis(ctx context.Context, state fsm.ClockView) (millis int64, isContinued bool) {
+func (n *Node) termStart(ctx context.Context, state fsm.ClockView) (start clock.Reading, isContinued bool) {
 	lag, _ := n.replica.clockLag()
 	attached := time.NewTimer(clockFetchTimeout)
 	defer attached.Stop()
 	select {
 	case <-n.attached:
 	case <-attached.C:
-		return n.cfg.Clock.Now().UnixMilli() - int64(lag.Millis), false
+		return clock.Reading{Millis: n.cfg.Clock.Now().UnixMilli() - int64(lag.Millis)}, false
 	}
 	isCurrent := func(r clock.Reading) bool { return r.Term >= max(lag.Term, 1) && r.Steps == state.Steps }
 	voters := n.voters()
@@ -58,9 +59,9 @@ func (n *Node) termStartMillis(ctx context.Context, state fsm.ClockView) (millis
 	}
 	wall := n.medianWallMillis()
 	if estimate := n.clockEstimate.Now(wall); isCurrent(estimate) {
-		return estimate.Millis, true
+		return estimate, true
 	}
-	return wall - int64(lag.Millis), false
+	return clock.Reading{Millis: wall - int64(lag.Millis)}, false
 }
 
 // lagItem returns an item that records how far the virtual clock is behind wallMillis, or nil if

@@ -21,7 +21,7 @@ type clockStepper struct {
 	// mu guards the other fields, and makes a step atomic for the entries that are being sealed.
 	mu    sync.Mutex
 	count uint64 // the number of the last step
-	// agreedIndex is the last entry that had been applied while the wall clocks were not ahead.
+	// agreedIndex is the last entry that had been applied while the wall clocks were not far off.
 	agreedIndex uint64
 	// pending is the last step until it has been applied. Every entry repeats it until then.
 	pending *command.ClockStep
@@ -43,7 +43,7 @@ func (l *leaderState) stamp() (millis int64, item []byte) {
 func (l *leaderState) clockReading() clock.Reading {
 	l.stepper.mu.Lock()
 	defer l.stepper.mu.Unlock()
-	return clock.Reading{Term: l.term, Millis: l.clock.NowMillis(), Steps: l.stepper.count}
+	return clock.Reading{Term: l.term, Millis: l.clock.NowMillis(), Steps: l.stepper.count, AgreedIndex: l.stepper.agreedIndex}
 }
 
 // followWallClocks moves the virtual clock toward the median of the wall clocks. isFarOff says
@@ -51,7 +51,7 @@ func (l *leaderState) clockReading() clock.Reading {
 func (l *leaderState) followWallClocks(medianMillis int64, isFarOff bool) {
 	state, nowMillis := l.node.stateClock(), l.clock.NowMillis()
 	isAhead := isFarOff && medianMillis > nowMillis
-	l.noteApplied(state.Steps, !isAhead)
+	l.noteApplied(state.Steps, !isFarOff)
 	if isAhead {
 		l.clock.Steer(nowMillis)
 		l.watchStep(medianMillis, nowMillis)
@@ -61,7 +61,7 @@ func (l *leaderState) followWallClocks(medianMillis int64, isFarOff bool) {
 	l.node.recentSuspension() // It must be sampled regularly.
 	isPaused := nowMillis < state.PausedUntilMillis
 	if isFarOff && isPaused && medianMillis > state.PausedFromMillis-clock.FarOff.Milliseconds() {
-		l.node.logger.Warn("undoing the step of the cluster's clock, because the nodes' clocks have gone back",
+		l.node.logger.Warn("undoing the step of the cluster's clock; the nodes' clocks have gone back",
 			"step_millis", medianMillis-nowMillis)
 		l.step(command.StepBack, max(medianMillis, state.PausedFromMillis))
 		return
@@ -69,8 +69,8 @@ func (l *leaderState) followWallClocks(medianMillis int64, isFarOff bool) {
 	l.clock.Steer(medianMillis)
 }
 
-// noteApplied ends a pending step that the state has taken. clocksAgree says whether the messages
-// that have arrived so far got their deadlines from a clock that was not behind.
+// noteApplied ends a pending step that the state has taken. clocksAgree says whether the wall
+// clocks are near the virtual clock, so that the messages so far have the right deadlines.
 func (l *leaderState) noteApplied(steps uint64, clocksAgree bool) {
 	index := l.node.applied.get()
 	l.stepper.mu.Lock()
@@ -92,7 +92,7 @@ func (l *leaderState) watchStep(medianMillis, nowMillis int64) {
 		logger.Warn("setting the cluster's clock forward to the nodes' clocks", "step", step)
 		l.step(command.StepForward, medianMillis)
 	case isNew:
-		logger.Warn("the nodes' clocks are far ahead of the cluster's clock, which does not follow them yet", "step", step)
+		logger.Warn("the nodes' clocks are far ahead of the cluster's clock; not following them yet", "step", step)
 	}
 }
 
@@ -106,7 +106,7 @@ func (l *leaderState) pauseTimers(fromMillis, toMillis int64) {
 	l.node.replica.view(func(s *fsm.State) { dueMillis = s.EarliestDueMillis() })
 	if dueMillis < toMillis {
 		// An idle cluster writes no entries, so it may have been running until this deadline.
-		fromMillis = dueMillis
+		fromMillis = max(fromMillis, dueMillis)
 	}
 	pause := clock.PauseFor(millisDuration(toMillis - fromMillis))
 	if dueMillis < toMillis && pause >= time.Second {

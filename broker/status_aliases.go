@@ -60,6 +60,7 @@ const (
 	NoticeSiteFlag         = health.NoticeSiteFlag
 	NoticeStandbyLevel     = health.NoticeStandbyLevel
 	WarnClusterClock       = health.WarnClusterClock
+	NoticeStreamsAhead     = health.NoticeStreamsAhead
 	NoticeClockUnconfirmed = health.NoticeClockUnconfirmed
 	NoticeSnapshots        = health.NoticeSnapshots
 	NoticeNoStandby        = health.NoticeNoStandby

@@ -55,7 +55,7 @@ func quarantineIfUnusable(cfg *Config, cause error) error {
 		log.Error("moved the corrupt data directory aside; this node is rejoining the cluster as a new member; check the disk",
 			"damage", cause)
 	} else {
-		log.Error("moved data that the cluster has lost aside; this node is rejoining the cluster as a new member",
+		log.Error("set aside data that the cluster has lost; this node is rejoining the cluster as a new member",
 			"cause", cause)
 	}
 	return nil

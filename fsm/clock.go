@@ -6,6 +6,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/internal/batch"
 	"github.com/triagemq/triagemq/fsm/internal/consumergroup"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 	"github.com/triagemq/triagemq/fsm/internal/record"
@@ -59,11 +60,11 @@ func (s *State) AreJobsPaused() bool {
 	return s.areMessagesPaused() || s.env.PausedUntil(runMillis) != runMillis
 }
 
-// StreamsAhead returns the number of streams and partitions whose last record has a later time than
-// the clock, because the clock has been set back since.
-func (s *State) StreamsAhead() (count int) {
+// StreamsAhead returns the number of streams and partitions whose last record is later than
+// nowMillis and the state's own time, because the clock has been set back since.
+func (s *State) StreamsAhead(nowMillis int64) (count int) {
 	for _, p := range s.streams.all {
-		if p.log.View().LastMillis() > s.env.NowMillis {
+		if p.log.View().LastMillis() > max(nowMillis, s.env.NowMillis) {
 			count++
 		}
 	}
@@ -121,14 +122,18 @@ func (s *State) endPause() {
 	if !s.env.IsPaused() {
 		return
 	}
+	s.recheckPausedDeadlines()
+	s.env.Pause.UntilMillis = s.env.NowMillis
+}
+
+// recheckPausedDeadlines makes the objects that use Env.ArmExpiry set their deadlines again.
+func (s *State) recheckPausedDeadlines() {
 	for _, t := range slices.Clone(s.env.Timers) {
-		_, isQueue := t.(*queue)
-		_, isGroup := t.(*consumergroup.Group)
-		if isQueue || isGroup { // They check what is due, and set their deadlines again.
+		switch t.(type) {
+		case *queue, *idWindow, *producer, *batch.Batch, *consumergroup.Group:
 			s.env.Arm(t, s.env.NowMillis)
 		}
 	}
-	s.env.Pause.UntilMillis = s.env.NowMillis
 }
 
 // areMessagesPaused reports whether the earliest deadline of a message is paused. The later ones

@@ -13,9 +13,11 @@ import (
 //
 // It closes all client connections, which ends their timeouts, isolations and token lifetimes.
 func (s *State) setClockBack(back kernel.SetBack) {
+	// If this undoes the last step, what began before that step is known to be right.
 	var deliveryBefore uint64
+	var rightUntilMillis int64
 	if pause := s.env.Pause; back.ToMillis >= pause.FromMillis && back.ToMillis < pause.ToMillis {
-		deliveryBefore = s.clockSteps.deliveryBefore // This undoes that step.
+		deliveryBefore, rightUntilMillis = s.clockSteps.deliveryBefore, pause.ToMillis
 	}
 	s.env.Pause, s.clockSteps.deliveryBefore = kernel.Pause{UntilMillis: back.ToMillis}, 0
 	s.setTime(back.ToMillis)
@@ -23,13 +25,14 @@ func (s *State) setClockBack(back kernel.SetBack) {
 	for _, t := range slices.Clone(s.env.Timers) {
 		s.env.Arm(t, back.Of(t.TimerState().DeadlineMillis))
 	}
+	s.recheckPausedDeadlines()
 	s.setMessagesBack(back, deliveryBefore)
 	all := s.collectObjects()
 	for _, q := range append(s.unlistedStreams(), all.queues...) {
 		s.setQueueBack(q, back)
 	}
 	for _, o := range idWindowKind.objects(s, &all) {
-		s.setWindowBack(o.(*idWindow), back)
+		s.setWindowBack(o.(*idWindow), back, rightUntilMillis)
 	}
 	for _, v := range kernel.BySerial(s.vhosts) {
 		back.Apply(&v.lockedMillis, &v.unlockedMillis, &v.jobs.skippedMillis)
@@ -58,9 +61,6 @@ func (s *State) setQueueBack(q *queue, back kernel.SetBack) {
 	back.Apply(&q.usedMillis, &q.ackedMillis, &q.renewingUntilMillis)
 	q.waitTimes, q.drops = nil, nil
 	s.env.MarkDirty(q)
-	if q.DeadlineMillis != 0 {
-		s.env.Arm(q, s.env.NowMillis) // The pause may have postponed it.
-	}
 	if sc := q.scheduler; sc != nil {
 		sc.setRate(q.args.Scheduling.QueueLimits.Rate, s.env.NowMillis)
 		if sc.keys != nil {
@@ -77,9 +77,9 @@ func (s *State) setQueueBack(q *queue, back kernel.SetBack) {
 	}
 }
 
-// setWindowBack adapts the IDs of a deduplication window. It builds new lists, because a snapshot
-// may share the old ones.
-func (s *State) setWindowBack(w *idWindow, back kernel.SetBack) {
+// setWindowBack adapts the IDs of a deduplication window, except for those that expire before
+// rightUntilMillis. It builds new lists, because a snapshot may share the old ones.
+func (s *State) setWindowBack(w *idWindow, back kernel.SetBack, rightUntilMillis int64) {
 	order, receipts := w.order, w.receipts
 	w.vhost.meter.Add(kernel.DeduplicationIDs, -dedupIDBytes*len(order))
 	w.order, w.receipts, w.total = nil, nil, store.Digest{}
@@ -89,7 +89,13 @@ func (s *State) setWindowBack(w *idWindow, back kernel.SetBack) {
 		if w.KeepsReceipts {
 			receipt = receipts[i]
 		}
-		back.Apply(&id.untilMillis)
+		if id.untilMillis >= rightUntilMillis {
+			id.untilMillis = back.Of(id.untilMillis)
+		}
+		if i > 0 { // The list stays sorted, and different times stay different.
+			gapMillis := min(order[i].untilMillis-order[i-1].untilMillis, 1)
+			id.untilMillis = max(id.untilMillis, w.order[i-1].untilMillis+gapMillis)
+		}
 		w.add(id, receipt)
 	}
 	s.env.MarkDirty(w)

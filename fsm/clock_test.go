@@ -183,6 +183,32 @@ func TestStepForwardSparesLateArrivals(t *testing.T) {
 	}
 }
 
+func TestUndoneStepKeepsWhatTheBrokerRemembers(t *testing.T) {
+	jobs := newJobDriverAt(t, feature.ClockSteps, nil)
+	d := &clockDriver{jobs.driver}
+	d.declare("unique", table("x-message-deduplication", true, "x-cache-ttl", hourMillis))
+	jobs.run("q", "recorded")
+	d.apply(publishWithHeaders("unique", table(content.HeaderDeduplication, "a")),
+		publishWithHeaders("q", table(content.HeaderProducerID, "p", content.HeaderProducerSeq, int64(1))),
+		publishWithHeaders("q", table(content.HeaderAfterBatch, "empty")))
+	remembered := func() [4]int {
+		open, ended := d.state.batches.CountIn("/")
+		window := d.state.windowOf(d.state.vhosts["/"].queues["unique"].serial)
+		records := jobs.records().Stream
+		return [4]int{min(records.Len(), 1), len(window.expiries), len(d.state.vhosts["/"].producers), open + ended}
+	}
+	d.step(command.StepAndPause, 700*dayMillis, 0)
+	d.step(command.StepBack, -700*dayMillis, 0)
+	d.advance(hourMillis - 1)
+	if got := remembered(); got != [4]int{1, 1, 1, 1} {
+		t.Errorf("job records, deduplication IDs, producers and batches: %v remain, want one of each", got)
+	}
+	d.advance(2 * dayMillis)
+	if got := remembered(); got != [4]int{} {
+		t.Errorf("job records, deduplication IDs, producers and batches: %v remain after two days, want none", got)
+	}
+}
+
 func TestRepeatedStepAppliesOnce(t *testing.T) {
 	d := newClockDriver(t)
 	step := command.ClockStep{Number: 1, Kind: command.StepBack, ToMillis: d.nowMillis - hourMillis}
@@ -244,14 +270,14 @@ func TestStreamTimesNeverDecrease(t *testing.T) {
 	d.fill()
 	aheadMillis := d.nowMillis
 	d.step(command.StepBack, -hourMillis, 0)
-	if got := d.state.StreamsAhead(); got != 1 {
+	if got := d.state.StreamsAhead(0); got != 1 {
 		t.Errorf("StreamsAhead() = %d, want 1", got)
 	}
 	if got := d.state.appendMillis(d.state.vhosts["/"].queues["events"].stream); got != aheadMillis {
 		t.Errorf("the next record would have the time %d, want that of the last one, %d", got, aheadMillis)
 	}
 	d.advance(hourMillis)
-	if got := d.state.StreamsAhead(); got != 0 {
+	if got := d.state.StreamsAhead(0); got != 0 {
 		t.Errorf("StreamsAhead() = %d after an hour, want 0", got)
 	}
 }

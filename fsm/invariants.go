@@ -452,7 +452,7 @@ func (k *checker) checkIDs() {
 				k.Failf("id %d of window %d is out of order or missing from the map", i, w.serial)
 			}
 		}
-		if total != w.total || len(w.expiries) > len(w.order) || len(w.order) > 0 && (w.DeadlineMillis == 0 || w.DeadlineMillis > w.order[0].untilMillis) || k.s.windowOf(w.owner) != w {
+		if total != w.total || len(w.expiries) > len(w.order) || len(w.order) > 0 && (w.DeadlineMillis == 0 || w.DeadlineMillis > max(w.order[0].untilMillis, k.s.env.Pause.UntilMillis)) || k.s.windowOf(w.owner) != w {
 			k.Failf("window %d has %d IDs in its list and %d in its map, and its deadline is %d", w.serial, len(w.order), len(w.expiries), w.DeadlineMillis)
 		}
 	}
@@ -507,7 +507,7 @@ func (k *checker) checkDeadlines() {
 	}
 	for p := k.s.producers.first; p != nil; p = p.next {
 		sinceMillis := p.vhost.idleSince(p.usedMillis, k.s.env.NowMillis)
-		if p.DeadlineMillis == 0 || p.DeadlineMillis > kernel.AddMillis(sinceMillis, producerIdleMillis) {
+		if p.DeadlineMillis == 0 || p.DeadlineMillis > max(kernel.AddMillis(sinceMillis, producerIdleMillis), k.s.env.Pause.UntilMillis) {
 			k.Failf("producer %d was used at %d and has the deadline %d", p.serial, p.usedMillis, p.DeadlineMillis)
 		}
 	}

@@ -87,7 +87,7 @@ func (s *State) setJobPeriods(p *partition, periods jobPeriods) {
 	p.queue.vhost.jobs.periods = periods
 	s.env.MarkDirty(p.queue)
 	if len(periods) > 0 {
-		s.env.Arm(p.queue, periods.longest().untilMillis)
+		s.env.ArmExpiry(p.queue, periods.longest().untilMillis)
 	}
 }
 
@@ -114,7 +114,7 @@ func (s *State) endJobPeriods(p *partition) {
 	if !p.queue.isJobStream() || len(before) == 0 {
 		return
 	}
-	running := before.runningAt(s.env.NowMillis)
+	running := before.runningAt(s.env.ExpiryMillis())
 	s.setJobPeriods(p, running)
 	if len(running) == len(before) {
 		return
@@ -184,7 +184,7 @@ func (s *State) jobPeriodsValid(t *partition) bool {
 	previous := jobPeriod{forMillis: t.queue.vhost.jobs.ageMillis + 1}
 	for _, p := range t.queue.vhost.jobs.periods {
 		isSorted := p.forMillis > 0 && p.forMillis < previous.forMillis && p.untilMillis > previous.untilMillis
-		hasDeadline := t.queue.DeadlineMillis != 0 && t.queue.DeadlineMillis <= p.untilMillis
+		hasDeadline := t.queue.DeadlineMillis != 0 && t.queue.DeadlineMillis <= max(p.untilMillis, s.env.Pause.UntilMillis)
 		if !isSorted || !hasDeadline || s.env.Level < feature.Level6 {
 			return false
 		}

@@ -146,7 +146,7 @@ func (s *State) addID(w *idWindow, id dedupID, owner idOwner, receipt Receipt) {
 	}
 	s.expireIDs(w)
 	w.add(expiringID{id: id, untilMillis: w.nextExpiry(&s.env, owner), owner: owner}, receipt)
-	s.env.Arm(w, w.order[0].untilMillis)
+	s.env.ArmExpiry(w, w.order[0].untilMillis)
 	s.env.MarkDirty(w)
 }
 
@@ -167,7 +167,7 @@ func (w *idWindow) add(r expiringID, receipt Receipt) {
 
 // expireIDs removes expired IDs until the log entry's budget for bulk work is spent.
 func (s *State) expireIDs(w *idWindow) {
-	for ; s.env.Budget > 0 && len(w.order) > 0 && w.order[0].untilMillis <= s.env.NowMillis; s.env.Budget-- {
+	for ; s.env.Budget > 0 && len(w.order) > 0 && w.order[0].untilMillis <= s.env.ExpiryMillis(); s.env.Budget-- {
 		first := w.order[0]
 		w.total.Sub(w.sum(0))
 		w.vhost.meter.Add(kernel.DeduplicationIDs, -dedupIDBytes)
@@ -215,7 +215,7 @@ func compactMap[V any](ids map[dedupID]V) map[dedupID]V {
 func (w *idWindow) onDeadline(s *State) {
 	s.expireIDs(w)
 	if len(w.order) > 0 {
-		s.env.Arm(w, w.order[0].untilMillis)
+		s.env.ArmExpiry(w, w.order[0].untilMillis)
 	}
 }
 

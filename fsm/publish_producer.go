@@ -181,8 +181,8 @@ func (s *State) dropProducer(p *producer) {
 func (p *producer) onDeadline(s *State) {
 	s.env.Budget-- // many producers may expire at once
 	sinceMillis := p.vhost.idleSince(p.usedMillis, s.env.NowMillis)
-	if idle := kernel.AddMillis(sinceMillis, s.producerIdleLimit(p.vhost)); idle > s.env.NowMillis {
-		s.env.Arm(p, idle)
+	if idle := kernel.AddMillis(sinceMillis, s.producerIdleLimit(p.vhost)); idle > s.env.ExpiryMillis() {
+		s.env.ArmExpiry(p, idle)
 		return
 	}
 	s.dropProducer(p)

@@ -28,6 +28,10 @@ func (s *State) enforceRetention(q *queue) {
 	if q.attributes.RetentionMillis == 0 || q.Removed() {
 		return
 	}
+	if s.timersArePaused() {
+		s.env.Arm(q, s.env.NowMillis)
+		return
+	}
 	s.expireOldest(q, (*store.Queue).OldestEntry)
 	if s.env.Level >= feature.LimitsFromDueTime {
 		s.expireOldest(q, func(messages *store.Queue) (store.Entry, bool) {

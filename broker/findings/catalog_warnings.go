@@ -174,6 +174,10 @@ var noticeSection = section{
 			meaning: "All nodes were down, and [overdue timers are paused](../operations/clock.md#after-all-nodes-were-down).",
 		},
 		{
+			code: Code(health.NoticeStreamsAhead), harm: harmRisk,
+			meaning: "The cluster's clock was set back, and [streams keep the timestamps](../operations/clock.md#what-stays-wrong) of the wrong clock.",
+		},
+		{
 			code: Code(health.NoticeNoStandby), harm: harmCluster,
 			meaning: "The cluster has no standby site. This is not a finding, and only `triagemq standby " +
 				"status` reports it.",

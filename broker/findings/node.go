@@ -75,7 +75,7 @@ func WarningSeverity(code broker.WarningCode) Severity {
 	case broker.WarnStarting, broker.WarnNoReserve, broker.WarnBehind, broker.WarnClock, broker.WarnName,
 		broker.WarnStandbyNoContact, broker.WarnStandbyUnreachable, broker.WarnStandbyLag, broker.WarnStandbyAlarm,
 		broker.WarnVotesDivided, broker.NoticeSwitchUndone, broker.NoticeSiteFlag, broker.NoticeStandbyLevel,
-		broker.NoticeSnapshots, broker.WarnSiteMismatch, broker.WarnClusterClock:
+		broker.NoticeSnapshots, broker.WarnSiteMismatch, broker.WarnClusterClock, broker.NoticeStreamsAhead:
 		return Warning
 	case broker.NoticeSwitching, broker.NoticeClockUnconfirmed:
 		return Info

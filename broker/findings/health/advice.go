@@ -100,8 +100,12 @@ var adviceFor = map[WarningCode]advice{
 		impact: "if the nodes' clocks are right, then schedules and jobs with a due time run too early or too late by that much",
 		remedy: "check the time on the nodes' machines. If it is wrong, correct it. If it is right, run triagemq cluster set-clock",
 	},
+	NoticeStreamsAhead: {
+		impact: "until the clock reaches those timestamps, new messages of these streams get them too, and their maximum age has no effect. Job records are stored in a stream, and can be affected in the same way",
+		remedy: "wait if the clock was only hours ahead. Otherwise, find the streams with triagemq stream show, and delete and create them again once their consumers have caught up",
+	},
 	NoticeClockUnconfirmed: {
-		impact: "delayed messages, retries and schedules are late, and a queue that has an expired message delivers nothing. This protects them in case the nodes have started with wrong clocks",
+		impact: "delayed messages, retries and schedules are late, and a queue stops delivering when it reaches an expired message. The pause keeps messages from expiring or running early if the nodes have started with wrong clocks",
 		remedy: "wait for the pause to end. If the nodes' clocks are right, triagemq cluster set-clock ends it at once",
 	},
 	WarnName: {

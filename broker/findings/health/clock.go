@@ -12,6 +12,7 @@ import (
 const (
 	WarnClusterClock       WarningCode = "cluster_clock"     // it is far from the nodes' clocks
 	NoticeClockUnconfirmed WarningCode = "clock_unconfirmed" // overdue timers wait after a start
+	NoticeStreamsAhead     WarningCode = "streams_ahead"     // streams have times of a wrong clock
 )
 
 // ClusterClockOffset is the distance from the nodes' clocks at which the cluster's clock is wrong.
@@ -50,5 +51,8 @@ func (c *ClusterStatus) checkClock() {
 	if paused := time.Duration(c.Clock.PausedMillis) * time.Millisecond; paused > 0 {
 		c.notice(NoticeClockUnconfirmed, "", "the cluster was down, and its TTLs, delays and schedules are paused for another %s",
 			phrase.Duration(paused))
+	}
+	if count := c.Clock.StreamsAhead; count > 0 {
+		c.notice(NoticeStreamsAhead, "", "streams or partitions (%d) have messages whose timestamps are in the future", count)
 	}
 }

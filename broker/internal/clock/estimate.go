@@ -13,6 +13,8 @@ type Reading struct {
 	Millis int64  `json:"millis"`
 	// Steps is the number of the clock's last step. Times before and after a step are not related.
 	Steps uint64 `json:"steps,omitempty"`
+	// AgreedIndex is the last log entry that was applied while the wall clocks were not far off.
+	AgreedIndex uint64 `json:"agreed,omitempty"`
 }
 
 // Estimate is a node's lower bound for the virtual clock of the most recent leader. The zero value
@@ -38,9 +40,11 @@ func (e *Estimate) Observe(r Reading) {
 	defer e.mu.Unlock()
 	now := time.Now()
 	order := cmp.Or(cmp.Compare(r.Term, e.last.Term), cmp.Compare(r.Steps, e.last.Steps))
+	agreedIndex := max(e.last.AgreedIndex, r.AgreedIndex)
 	if order > 0 || order == 0 && r.Millis >= e.slowestMillisAt(now) {
 		e.last, e.at = r, now
 	}
+	e.last.AgreedIndex = agreedIndex
 }
 
 // Now returns a lower bound for the current virtual time, or the zero Reading if no recent reading
@@ -52,7 +56,9 @@ func (e *Estimate) Now(wallMillis int64) Reading {
 	if e.last.Term == 0 || now.Sub(e.at) > readingAgeMax {
 		return Reading{}
 	}
-	return Reading{Term: e.last.Term, Millis: e.millisAt(now, wallMillis), Steps: e.last.Steps}
+	reading := e.last
+	reading.Millis = e.millisAt(now, wallMillis)
+	return reading
 }
 
 // millisAt extrapolates the last reading. It assumes that a virtual clock that is ahead of the wall

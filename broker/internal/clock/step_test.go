@@ -28,9 +28,9 @@ func TestProbation(t *testing.T) {
 			}
 		}
 		expect("a new step", time.Hour, 0, false)
-		time.Sleep(StepProbation - 1)
+		time.Sleep(StepProbation - time.Second)
 		expect("before the end of the probation", time.Hour+time.Second, 0, false)
-		time.Sleep(1)
+		time.Sleep(time.Second)
 		expect("a step that has lasted", time.Hour, 0, true)
 		expect("another step", 2*time.Hour, 0, false)
 		expect("a suspension that is too short", 2*time.Hour, time.Hour, false)

@@ -21,8 +21,8 @@ func Cluster() Command {
 				Help: "--voters sets how many nodes of the active site vote, which is at most 5 by default. The other nodes are spares. " +
 					"They serve clients, and take the vote of a voter that has been silent for a minute. More voters " +
 					"tolerate more simultaneous failures, but each confirm waits for more disks.\n\n" +
-					"--erasure-max-age makes the cluster do the work of \"triagemq cluster erase-deleted\" whenever half " +
-					"of that time has passed.",
+					"--erasure-max-age limits how long deleted messages stay on the disks. The cluster starts an erasure, " +
+					"as \"triagemq cluster erase-deleted\" does, at intervals of half that duration.",
 				Example: "triagemq cluster set --voters 3\ntriagemq cluster set --erasure-max-age 30d"},
 			{Name: "erase-deleted", Args: "[--status] [flags]", Summary: "erase the remnants of deleted messages from all disks", Run: eraseDeleted,
 				Help: "Makes every node, including standbys, rewrite its files without the messages that have been consumed or " +
@@ -40,7 +40,7 @@ func Cluster() Command {
 					"Setting the clock forward expires and releases everything that is due by then. Setting it back closes " +
 					"all client connections. See docs/operations/clock.md.",
 				Example: "triagemq cluster set-clock",
-				Details: "You need the administrator tag. With `--json`, the command prints the same object as `cluster transfer-leader`."},
+				Details: "You need the administrator tag. With --json, the command prints the same object as \"triagemq cluster transfer-leader\"."},
 			{Name: "rename-site", Args: "OLD NEW [flags]", Summary: "give a site another name", Run: renameSite,
 				Help: "Changes the name that the cluster has recorded for a site. Clients stay connected. Give the site's " +
 					"nodes --site NEW before or afterward, because a node that joins with another --site becomes a " +

@@ -55,8 +55,8 @@ func describeSetClock(before, after broker.ClockStatus) string {
 	}
 	text := "Set the cluster's clock, which was " + before.Offset() + "."
 	if after.StreamsAhead > 0 {
-		text += fmt.Sprintf("\nStreams or partitions with messages from the future: %d. Their maximum age has no effect "+
-			"until that time comes. See docs/operations/clock.md#what-stays-wrong.", after.StreamsAhead)
+		text += fmt.Sprintf("\nStreams or partitions with messages whose timestamps are in the future: %d. Their maximum age has no effect "+
+			"until the clock reaches those timestamps. See docs/operations/clock.md#what-stays-wrong.", after.StreamsAhead)
 	}
 	return text
 }

@@ -260,7 +260,7 @@ func (t *Table) idleEndMillis(b *Batch) int64 {
 
 func (t *Table) armIfIdle(b *Batch) {
 	if b.isIdle() {
-		t.env.Arm(b, t.idleEndMillis(b))
+		t.env.ArmExpiry(b, t.idleEndMillis(b))
 	}
 }
 
@@ -268,7 +268,13 @@ func (t *Table) armIfIdle(b *Batch) {
 // whether the batch is complete.
 func (t *Table) OnDeadline(b *Batch) (complete bool) {
 	t.env.Budget-- // many batches may be due at once
-	if b.HasEnded() || b.isIdle() && t.idleEndMillis(b) <= t.env.NowMillis {
+	// A step of the clock can make the deadline of an ended batch early.
+	keptMillis := kernel.AddMillis(b.EndedMillis, KeepMillis)
+	if b.HasEnded() && t.env.Pause != (kernel.Pause{}) && keptMillis > t.env.ExpiryMillis() {
+		t.env.ArmExpiry(b, keptMillis)
+		return false
+	}
+	if b.HasEnded() || b.isIdle() && t.idleEndMillis(b) <= t.env.ExpiryMillis() {
 		t.remove(b)
 		return false
 	}

@@ -96,11 +96,11 @@ type NodeStatus struct {
 	// The free and needed disk space, if the node has refused a snapshot for lack of space.
 	NoRoom string `json:"no_room,omitempty"`
 	// Whether its peer certificate, or the CA that issued it, has expired.
-	PeerCertificateExpired bool  `json:"peer_certificate_expired,omitempty"`
-	RepairMode             bool  `json:"repair_mode,omitempty"` // whether it runs with `--repair-mode`
-	ClockAheadMillis       int64 `json:"clock_ahead_ms"`        // how far its clock is ahead of the others
+	PeerCertificateExpired bool `json:"peer_certificate_expired,omitempty"`
+	RepairMode             bool `json:"repair_mode,omitempty"` // whether it runs with `--repair-mode`
 	// The members that this node has found to be running more than once.
-	Clones []Clone `json:"clones,omitempty"`
+	Clones           []Clone `json:"clones,omitempty"`
+	ClockAheadMillis int64   `json:"clock_ahead_ms"` // how far its clock is ahead of the others
 	// The time since the leader's last contact with it.
 	LastContactMillis *int64 `json:"last_contact_ms,omitempty"`
 	// Its site, which is `default` if the node names none.

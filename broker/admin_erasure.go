@@ -94,7 +94,7 @@ func (n *Node) BeginErasure(ctx context.Context) (index uint64, err error) {
 		return 0, ErrStarting
 	}
 	if n.cfg.RepairMode {
-		return 0, fmt.Errorf("%w: %w", ErrInvalid, ErrRepairMode)
+		return 0, fmt.Errorf("%w: an erasure cannot run in repair mode", ErrInvalid)
 	}
 	// This node has applied all earlier removals once it has applied an entry of its own.
 	if err := n.addEmptyEntry(ctx); err != nil {

@@ -18,7 +18,7 @@ type dispatcher Node
 // replays its log differently than before gets it too, and then so may every other node. It must
 // therefore not advise an empty data directory.
 var errDiverged = errors.New("this node's state differs from the state that the majority had at that index; " +
-	"keep its data directory, and start it with the version and the --skip-entry values with which the cluster last ran. " +
+	"keep its data directory, and start it with the version and the skipped entries with which the cluster last ran. " +
 	"If it exits again, see docs/operations/repair.md#a-node-differs-from-the-majority")
 
 // Emit implements fsm.Sink. It runs inside Apply, with applyMu and replica.mu held.

@@ -58,6 +58,14 @@ func (r *commitRecord) read() logPosition {
 	return logPosition{positions[0].Index, positions[0].Term}
 }
 
+// RecordedCommit returns the last entry that a stopped node has recorded as committed, or 0. The
+// node had applied that entry, unless it is a standby that failed to apply it.
+func RecordedCommit(dataDir string) uint64 {
+	id, _ := datadir.ReadIdentity(dataDir) // Without an identity, no record is valid.
+	r := commitRecord{path: filepath.Join(dataDir, committedFile), server: id.Server}
+	return r.read().index
+}
+
 // write overwrites the record in place, unless it already names that entry or a later one.
 func (r *commitRecord) write(p logPosition) error {
 	r.mu.Lock()

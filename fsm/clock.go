@@ -92,10 +92,13 @@ func (s *State) stepClock(step *command.ClockStep) {
 		return
 	}
 	s.endPause()
-	if toMillis > fromMillis && step.LateIndex < s.applied {
+	if toMillis == fromMillis {
+		return
+	}
+	if step.LateIndex < s.applied {
 		s.postponeLateArrivals(step.LateIndex, toMillis-fromMillis)
 	}
-	s.setTime(toMillis)
+	s.beginPause(fromMillis, toMillis, 0) // An operator may undo this step too.
 }
 
 func (s *State) setTime(nowMillis int64) {

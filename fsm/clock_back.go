@@ -13,10 +13,10 @@ import (
 //
 // It closes all client connections, which ends their timeouts, isolations and token lifetimes.
 func (s *State) setClockBack(back kernel.SetBack) {
-	// If this undoes the last step, what began before that step is known to be right.
+	// What began before the last step forward is taken to be right, unless that is in the future.
 	var deliveryBefore uint64
 	var rightUntilMillis int64
-	if pause := s.env.Pause; back.ToMillis >= pause.FromMillis && back.ToMillis < pause.ToMillis {
+	if pause := s.env.Pause; back.ToMillis >= pause.FromMillis {
 		deliveryBefore, rightUntilMillis = s.clockSteps.deliveryBefore, pause.ToMillis
 	}
 	s.env.Pause, s.clockSteps.deliveryBefore = kernel.Pause{UntilMillis: back.ToMillis}, 0

@@ -144,22 +144,29 @@ func TestClockBackKeepsDurationsAndAbsoluteTimes(t *testing.T) {
 
 // A retry that began before a wrong step keeps its time, and one that began after it its duration.
 func TestUndoneStepMovesOnlyLaterRetries(t *testing.T) {
+	for _, kind := range []command.ClockStepKind{command.StepAndPause, command.StepForward} {
+		checkRetriesAroundAStep(t, kind)
+	}
+}
+
+func checkRetriesAroundAStep(t *testing.T, kind command.ClockStepKind) {
 	d := newClockDriver(t)
 	retry := func(body string) {
 		d.apply(publishTo("jobs", 0, body), &command.Get{Ref: driverChannel, Queue: "jobs"},
 			&command.NackBecause{Ref: driverChannel, Multiple: true, Requeue: true, PauseMillis: uint32(10 * hourMillis)})
 	}
 	retry("before")
-	d.step(command.StepAndPause, 8*hourMillis, 0)
+	d.step(kind, hourMillis, d.index)
 	retry("after")
-	d.step(command.StepBack, -8*hourMillis, 0)
+	d.advance(2 * hourMillis)
+	d.step(command.StepBack, -hourMillis, 0)
 	messages := d.messages("jobs")
 	if len(messages) != 2 {
 		t.Fatalf("the queue has %d messages, want 2", len(messages))
 	}
 	for _, m := range messages {
-		if got := m.Delay.DueMillis - d.nowMillis; got != 10*hourMillis {
-			t.Errorf("the retry %s the step is due in %d ms, want ten hours", m.Body, got)
+		if got := m.Delay.DueMillis - d.nowMillis; got != 8*hourMillis {
+			t.Errorf("the retry %s the step is due in %d ms, want eight hours", m.Body, got)
 		}
 	}
 }

@@ -102,7 +102,7 @@ var adviceFor = map[WarningCode]advice{
 	},
 	NoticeStreamsAhead: {
 		impact: "until the clock reaches those timestamps, new messages of these streams get them too, and their maximum age has no effect. Job records are stored in a stream, and can be affected in the same way",
-		remedy: "wait if the clock was only hours ahead. Otherwise, find the streams with triagemq stream show, and delete and create them again once their consumers have caught up",
+		remedy: "wait if the clock was only hours ahead. Otherwise, find the streams with triagemq stream show, and delete and create them again once their consumers have caught up. For job records, run triagemq job forget, which deletes all records of a virtual host",
 	},
 	NoticeClockUnconfirmed: {
 		impact: "delayed messages, retries and schedules are late, and a queue stops delivering when it reaches an expired message. The pause keeps messages from expiring or running early if the nodes have started with wrong clocks",

@@ -32,11 +32,15 @@ func (s ClockStatus) IsWrong() bool { return s.distance() >= ClusterClockOffset 
 
 // Offset describes the cluster's clock with a phrase such as "8h ahead of the nodes' clocks".
 func (s ClockStatus) Offset() string {
+	precision := time.Second
+	if s.distance() > time.Hour {
+		precision = time.Minute // A step of three days should not be shown as two.
+	}
 	direction := " ahead of"
 	if s.AheadMillis < 0 {
 		direction = " behind"
 	}
-	return phrase.Duration(s.distance()) + direction + " the nodes' clocks"
+	return phrase.Duration(s.distance().Round(precision)) + direction + " the nodes' clocks"
 }
 
 func (s ClockStatus) distance() time.Duration {

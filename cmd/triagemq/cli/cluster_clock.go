@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
@@ -55,8 +54,7 @@ func describeSetClock(before, after broker.ClockStatus) string {
 	}
 	text := "Set the cluster's clock, which was " + before.Offset() + "."
 	if after.StreamsAhead > 0 {
-		text += fmt.Sprintf("\nStreams or partitions with messages whose timestamps are in the future: %d. Their maximum age has no effect "+
-			"until the clock reaches those timestamps. See docs/operations/clock.md#what-stays-wrong.", after.StreamsAhead)
+		text += ` Some streams or job records keep timestamps of the wrong clock. Run "triagemq doctor" for advice.`
 	}
 	return text
 }

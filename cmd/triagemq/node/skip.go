@@ -28,7 +28,7 @@ func (m skippingMachine) Apply(index, term uint64, entry []byte) error {
 	if !skips.Has(index) {
 		return m.Node.Apply(index, term, entry)
 	}
-	if err := skips.Check(index); err != nil {
+	if err := skips.Check(index, m.FeatureLevel()); err != nil {
 		return err
 	}
 	if err := m.Node.Apply(index, term, entry); err != nil {

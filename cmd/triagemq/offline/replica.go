@@ -134,7 +134,7 @@ func (r *replica) Apply(index, _ uint64, entry []byte) (err error) {
 			err = skip.OfflineError(index, p)
 		}
 	}()
-	if err := r.skips.Check(index); err != nil {
+	if err := r.skips.Check(index, r.state.FeatureLevel()); err != nil {
 		return err
 	}
 	r.state.Apply(index, entry)

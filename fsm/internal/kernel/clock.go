@@ -1,7 +1,7 @@
 package kernel
 
-// Pause describes the last step of the clock that the leader could not verify. The deadlines that
-// the step has skipped wait until UntilMillis, so that the step can still be undone.
+// Pause describes the last step forward of the clock. If the leader could not verify that step, the
+// deadlines that it has skipped wait until UntilMillis, so that it can be undone without harm.
 type Pause struct {
 	FromMillis, ToMillis int64 // the step
 	UntilMillis          int64

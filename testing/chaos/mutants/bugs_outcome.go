@@ -85,7 +85,7 @@ func (s *State) deadLetterDeferred() {
 func (s *State) settleTags(ch *channel, req *settleRequest) {
 `},
 				{"fsm/state.go", "\tdispatchList []*queue\n", "\tdispatchList []*queue\n\tpendingDead []deferredDeath\n"},
-				{"fsm/apply.go", "\tfor {\n\t\tit, ok, err := items.Next()\n", "\ts.deadLetterDeferred()\n\tfor {\n\t\tit, ok, err := items.Next()\n"},
+				{"fsm/apply.go", "\ts.applyItems(items)\n", "\ts.deadLetterDeferred()\n\ts.applyItems(items)\n"},
 			},
 			Trial: Trial{Workloads: []string{"dead"}, Faults: []string{"kill"}, Length: time.Minute, Checkers: []string{"dead"}},
 		},

@@ -12,8 +12,10 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/triagemq/triagemq/cluster"
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // Procedure is the section of the manual about an entry that cannot be applied.
@@ -36,6 +38,8 @@ type Plan struct {
 	path   string
 	stored record
 	all    List // the recorded skips and the requested ones
+	// applied is an entry that the node is known to have applied before this start.
+	applied uint64
 }
 
 // Load reads the skips that a data directory records, and adds the requested ones.
@@ -44,9 +48,9 @@ func Load(dataDir string, requested List) (Plan, error) {
 	var err error
 	if p.stored, err = datadir.ReadJSON[record](p.path); err != nil {
 		return Plan{}, fmt.Errorf("cannot read the list of skipped log entries; "+
-			"copy it from another node, or delete it and give its entries with --skip-entry: %w", err)
+			"copy it from another node: %w", err)
 	}
-	p.all = p.stored.Skipped
+	p.all, p.applied = p.stored.Skipped, cluster.RecordedCommit(dataDir)
 	for _, skip := range requested {
 		stored, isStored := p.stored.Skipped.find(skip.Index)
 		if !isStored {
@@ -68,16 +72,25 @@ func (p *Plan) Has(index uint64) bool {
 	return ok
 }
 
-// Check must be called before the entry at index is applied. It refuses a new skip of an entry that
-// the node is known to have applied. Load cannot do that, because the skip is harmless if the node
-// got that entry as part of a snapshot.
-func (p *Plan) Check(index uint64) error {
+// Check must be called before the entry at index is applied, with the state's feature level. It
+// refuses a new skip of an entry that the node is known to have applied. Load cannot do that,
+// because the skip is harmless if the node got that entry as part of a snapshot.
+func (p *Plan) Check(index uint64, level uint32) error {
+	const applied = "this node has already applied that entry, and skipping it could lose confirmed messages"
 	skip, ok := p.all.find(index)
-	if !ok || index >= p.stored.Failed.Index || slices.Contains(p.stored.Skipped, skip) {
+	switch {
+	case !ok || index == p.stored.Failed.Index || slices.Contains(p.stored.Skipped, skip):
 		return nil
+	case index < p.stored.Failed.Index:
+		return fmt.Errorf("%w %v: %s. The entry that failed needs --skip-entry %v, as %s records",
+			ErrMistaken, skip, applied, p.stored.Failed, p.path)
+	case skip.IndexOnly && level < feature.SkipsPauseTimers:
+		return nil // An older version may have skipped the entry, without recording that.
+	case index <= p.applied:
+		return fmt.Errorf("%w %v: %s. Remove that value. If the other nodes have skipped the entry, copy their %s instead",
+			ErrMistaken, skip, applied, datadir.Skipped)
 	}
-	return fmt.Errorf("%w %v: this node has already applied that entry, and skipping it could lose confirmed messages. "+
-		"The entry that failed needs --skip-entry %v, as %s records", ErrMistaken, skip, p.stored.Failed, p.path)
+	return nil
 }
 
 // RecordSkip durably records that the entry at index, which the plan has, was skipped.

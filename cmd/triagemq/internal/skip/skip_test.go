@@ -9,6 +9,7 @@ import (
 
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 func check(t *testing.T, err error) {
@@ -71,11 +72,27 @@ func TestAnAppliedEntryIsNotSkipped(t *testing.T) {
 	check(t, p.RecordFailure(&fsm.EntryError{Skip: fsm.Skip{Index: 20, Keep: 3}}))
 	p = mustLoad(t, dir, "19,20:3")
 	for _, index := range []uint64{7, 8, 20} {
-		check(t, p.Check(index))
+		check(t, p.Check(index, feature.LevelMax))
 	}
-	if err := p.Check(19); !errors.Is(err, ErrMistaken) || !strings.Contains(err.Error(), "--skip-entry 20:3") {
+	if err := p.Check(19, feature.LevelMax); !errors.Is(err, ErrMistaken) || !strings.Contains(err.Error(), "--skip-entry 20:3") {
 		t.Errorf("Check(19) = %v, want ErrMistaken with the right value", err)
 	}
+}
+
+func TestAnAppliedEntryIsNotSkipped(t *testing.T) {
+	p := mustLoad(t, t.TempDir(), "7,8:0,9:0,10:0")
+	p.applied, p.stored.Failed = 9, fsm.Skip{}
+	for _, c := range []struct {
+		index   uint64
+		level   uint32
+		refused bool
+	}{{7, feature.Level6, false}, {7, feature.LevelMax, true}, {8, feature.Level6, true}, {9, feature.LevelMax, true}, {10, feature.LevelMax, false}} {
+		if err := p.Check(c.index, c.level); errors.Is(err, ErrMistaken) != c.refused {
+			t.Errorf("Check(%d, %d) = %v, want refused = %v", c.index, c.level, err, c.refused)
+		}
+	}
+	p.stored.Failed = fsm.Skip{Index: 9} // A standby records an entry before it applies it.
+	check(t, p.Check(9, feature.LevelMax))
 }
 
 func TestACorruptListIsNotIgnored(t *testing.T) {

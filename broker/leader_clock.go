@@ -166,7 +166,7 @@ func (l *leaderState) steerClock() {
 		l.propose(item, "clock lag")
 	}
 	own := n.cfg.Clock.Now().UnixMilli()
-	isOwnWrong := clock.IsFarOff(own, []int64{medianMillis}) && clock.IsFarOff(own, []int64{l.clock.NowMillis()})
+	isOwnWrong := n.isOwnClockFarOff(medianMillis) && n.isOwnClockFarOff(l.clock.NowMillis())
 	if hasMajority && isOwnWrong && len(voters) > 1 && n.allowClockTransfer() {
 		n.logger.Warn("transferring leadership because this node's clock differs from the other nodes' clocks", "off_millis", own-medianMillis)
 		// The transfer continues by itself once it has begun. Follow then cancels l.ctx and waits

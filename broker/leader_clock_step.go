@@ -23,6 +23,7 @@ type clockStepper struct {
 	count uint64 // the number of the last step
 	// agreedIndex is the last entry that had been applied while the wall clocks were not far off.
 	agreedIndex uint64
+	clocksAgree bool // as far as the leader has noticed; agreedIndex is then not final
 	// pending is the last step until it has been applied. Every entry repeats it until then.
 	pending *command.ClockStep
 }
@@ -32,11 +33,16 @@ type clockStepper struct {
 func (l *leaderState) stamp() (millis int64, item []byte) {
 	l.stepper.mu.Lock()
 	defer l.stepper.mu.Unlock()
+	nowMillis := l.clock.NowMillis()
+	// The leader's own clock shows a step at once. The median shows it only after a second.
+	if l.node.isOwnClockFarOff(nowMillis) {
+		l.noteAgreementLocked(false)
+	}
 	if l.stepper.pending == nil {
-		return l.clock.NowMillis(), nil
+		return nowMillis, nil
 	}
 	step := *l.stepper.pending
-	step.ToMillis = l.clock.NowMillis()
+	step.ToMillis = nowMillis
 	return 0, command.AppendClockStep(nil, step)
 }
 
@@ -51,7 +57,7 @@ func (l *leaderState) clockReading() clock.Reading {
 func (l *leaderState) followWallClocks(medianMillis int64, isFarOff bool) {
 	state, nowMillis := l.node.stateClock(), l.clock.NowMillis()
 	isAhead := isFarOff && medianMillis > nowMillis
-	l.noteApplied(state.Steps, !isFarOff)
+	l.noteApplied(state.Steps, !isFarOff && !l.node.isOwnClockFarOff(nowMillis))
 	if isAhead {
 		l.clock.Steer(nowMillis)
 		l.watchStep(medianMillis, nowMillis)
@@ -72,15 +78,20 @@ func (l *leaderState) followWallClocks(medianMillis int64, isFarOff bool) {
 // noteApplied ends a pending step that the state has taken. clocksAgree says whether the wall
 // clocks are near the virtual clock, so that the messages so far have the right deadlines.
 func (l *leaderState) noteApplied(steps uint64, clocksAgree bool) {
-	index := l.node.applied.get()
 	l.stepper.mu.Lock()
 	defer l.stepper.mu.Unlock()
 	if steps >= l.stepper.count {
 		l.stepper.pending = nil
 	}
-	if clocksAgree {
-		l.stepper.agreedIndex = index
+	l.noteAgreementLocked(clocksAgree)
+}
+
+// noteAgreementLocked advances agreedIndex up to the moment at which the clocks stop agreeing.
+func (l *leaderState) noteAgreementLocked(clocksAgree bool) {
+	if clocksAgree || l.stepper.clocksAgree {
+		l.stepper.agreedIndex = l.node.applied.get()
 	}
+	l.stepper.clocksAgree = clocksAgree
 }
 
 // watchStep follows wall clocks that are far ahead, once that has lasted long enough.
@@ -136,6 +147,10 @@ func (l *leaderState) step(kind command.ClockStepKind, toMillis int64) (number u
 	s.mu.Unlock()
 	l.propose(command.AppendTick(nil), "tick") // An idle cluster would seal no entry.
 	return number, ok
+}
+
+func (n *Node) isOwnClockFarOff(millis int64) bool {
+	return millisDuration(n.cfg.Clock.Now().UnixMilli()-millis).Abs() >= clock.FarOff
 }
 
 // recentSuspension returns how long this machine was suspended, if it has just resumed.

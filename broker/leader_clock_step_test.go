@@ -116,18 +116,22 @@ func TestShortStepOfAllClocksChangesNothing(t *testing.T) {
 // Messages that arrive while the clocks are far off are spared by the step, whoever leads then.
 func TestLateArrivalsAreRememberedAcrossLeaders(t *testing.T) {
 	withClockCluster(t, func(c *clockCluster) {
-		c.jumpAll(-twoYears)
-		time.Sleep(5 * time.Second)
-		want := c.nodes[0].node.clockReading().AgreedIndex
-		if err := c.nodes[0].node.addEmptyEntry(c.t.Context()); err != nil {
-			c.t.Fatal(err)
+		addEntry := func() {
+			if err := c.nodes[0].node.addEmptyEntry(c.t.Context()); err != nil {
+				c.t.Fatal(err)
+			}
 		}
+		addEntry()
+		synctest.Wait()
+		want := c.nodes[0].node.applied.get()
+		c.jumpAll(-twoYears)
+		addEntry()
 		time.Sleep(5 * time.Second)
 		c.jumpAll(weekend)
 		time.Sleep(5 * time.Second)
 		c.lead(2)
 		time.Sleep(5 * time.Second)
-		if got := c.nodes[2].node.clockReading().AgreedIndex; got != want || want == 0 {
+		if got := c.nodes[2].node.clockReading().AgreedIndex; got != want {
 			c.t.Errorf("the new leader would spare the messages after entry %d, want %d", got, want)
 		}
 	})

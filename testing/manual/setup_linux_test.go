@@ -50,6 +50,13 @@ age-keygen -o backup.key
 triagemq backup --to orders.tmq
 triagemq backup --to s3://backups/shop/ --recipient "$(age-keygen -y backup.key)"`
 
+// leaveSalvage creates the data directory of a stopped node, in place of one that was set aside.
+const leaveSalvage = `
+triagemq server --node-id n1 --data-dir salvage --amqp-addr 127.0.0.10:5672 --http-addr 127.0.0.10:15672 \
+  --peer-addr 127.0.0.10:7672 --gossip-addr 127.0.0.10:7946 2>salvage.log &
+until grep -q 'created the first user' salvage.log; do kill -0 $! && sleep 0.1; done
+kill $! && wait $!`
+
 // checkout clones this repository into ./triagemq. The test's environment maps the module path to
 // it.
 const checkout = `git clone --quiet "$GIT_CONFIG_VALUE_0" triagemq`
@@ -60,6 +67,7 @@ var pageSetups = map[string]func(y *session){
 	"docs/clients/go.md":        func(y *session) { y.command(checkout, nil) },
 	"docs/clients/rabbitmq.md":  startOtherBroker,
 	"docs/operations/backup.md": startS3,
+	"docs/operations/nodes.md":  func(y *session) { y.command(leaveSalvage, nil) },
 	"docs/operations/restore.md": func(y *session) {
 		servers.Need(y.t, "age-keygen")
 		startS3(y)

@@ -79,7 +79,7 @@ func TestAnAppliedEntryIsNotSkipped(t *testing.T) {
 	}
 }
 
-func TestAnAppliedEntryIsNotSkipped(t *testing.T) {
+func TestARecordedEntryIsNotSkipped(t *testing.T) {
 	p := mustLoad(t, t.TempDir(), "7,8:0,9:0,10:0")
 	p.applied, p.stored.Failed = 9, fsm.Skip{}
 	for _, c := range []struct {

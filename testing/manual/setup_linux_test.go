@@ -50,12 +50,19 @@ age-keygen -o backup.key
 triagemq backup --to orders.tmq
 triagemq backup --to s3://backups/shop/ --recipient "$(age-keygen -y backup.key)"`
 
-// leaveSalvage creates the data directory of a stopped node, in place of one that was set aside.
+// leaveSalvage creates the data directory of a cluster's member, in place of one that was set
+// aside.
 const leaveSalvage = `
-triagemq server --node-id n1 --data-dir salvage --amqp-addr 127.0.0.10:5672 --http-addr 127.0.0.10:15672 \
-  --peer-addr 127.0.0.10:7672 --gossip-addr 127.0.0.10:7946 2>salvage.log &
-until grep -q 'created the first user' salvage.log; do kill -0 $! && sleep 0.1; done
-kill $! && wait $!`
+pids=
+for i in 1 2 3; do
+  host=127.0.1.$i
+  triagemq server --node-id n$i --data-dir member$i --bootstrap-expect 3 --join 127.0.1.1:7946 --advertise-host $host \
+    --amqp-addr $host:5672 --http-addr $host:15672 --peer-addr $host:7672 --gossip-addr $host:7946 2>member$i.log &
+  pids="$pids $!"
+done
+while kill -0 $pids && ! triagemq queue list --url http://guest:guest@127.0.1.1:15672 >/dev/null 2>&1; do sleep 0.1; done
+kill $pids; wait $pids
+mv member1 salvage`
 
 // checkout clones this repository into ./triagemq. The test's environment maps the module path to
 // it.

@@ -152,6 +152,6 @@ func TestHAClockIsRepaired(t *testing.T) {
 		t.Errorf("the queues have %v ready messages, want a job for the next hour to wait", got)
 	}
 	c.run(0, "23h5", "schedule", "list")
-	c.run(0, "cluster's clock", "audit", "list")
+	c.run(0, "cluster's clock", "audit")
 	check(t, c.AwaitEqualDigests(within(t, 20*time.Second)))
 }

@@ -9,7 +9,10 @@ func batchMutants() []Mutant {
 	return []Mutant{
 		{
 			Name: "completion-twice", About: "a batch is forgotten when it ends, so a resent completion job runs again",
-			Bug:   []Edit{{table, "b.EndedMillis, KeepMillis)", "b.EndedMillis, 0)"}},
+			Bug: []Edit{
+				{table, "b.EndedMillis, KeepMillis))", "b.EndedMillis, 0))"},
+				{table, "keptMillis := kernel.AddMillis(b.EndedMillis, KeepMillis)", "keptMillis := b.EndedMillis"},
+			},
 			Trial: trial,
 		},
 		{

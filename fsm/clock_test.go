@@ -83,6 +83,9 @@ func TestPausedStepTakesEffectIfItLasts(t *testing.T) {
 	}
 	d.advance(59_999)
 	d.expectSurvivors("during the pause", true)
+	if !d.state.AreJobsPaused() {
+		t.Error("AreJobsPaused() = false, although messages are overdue")
+	}
 	d.advance(1)
 	d.expectSurvivors("after the pause", false)
 }
@@ -158,6 +161,7 @@ func checkRetriesAroundAStep(t *testing.T, kind command.ClockStepKind) {
 	retry("before")
 	d.step(kind, hourMillis, d.index)
 	retry("after")
+	d.step(command.StepForward, 0, d.index) // A confirmation does not count as the last step.
 	d.advance(2 * hourMillis)
 	d.step(command.StepBack, -hourMillis, 0)
 	messages := d.messages("jobs")
@@ -168,6 +172,15 @@ func checkRetriesAroundAStep(t *testing.T, kind command.ClockStepKind) {
 		if got := m.Delay.DueMillis - d.nowMillis; got != 8*hourMillis {
 			t.Errorf("the retry %s the step is due in %d ms, want eight hours", m.Body, got)
 		}
+	}
+}
+
+func TestClockBackKeepsTheDelayInAnExchange(t *testing.T) {
+	d := newClockDriver(t)
+	d.delayOne()
+	d.step(command.StepBack, -hourMillis, 0)
+	if due, _ := d.state.store.NextDue(); due != d.nowMillis+1000 {
+		t.Errorf("the message is due in %d ms, want a second", due-d.nowMillis)
 	}
 }
 

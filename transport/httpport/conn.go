@@ -123,12 +123,12 @@ func (s *connSet) add(c *Conn) {
 	victim.abort()
 }
 
-// evictIdle closes a connection that has no request which has logged in, if there is one.
+// evictIdle closes an idle connection that is not trusted, if there is one.
 func (s *connSet) evictIdle() {
 	s.mu.Lock()
 	var victim *Conn
 	for c := range s.conns {
-		if c.state < LoggedIn && c.evictBefore(victim) {
+		if !c.trusted && c.state == Anonymous && c.evictBefore(victim) {
 			victim = c
 		}
 	}

@@ -83,10 +83,8 @@ func (g *Group) committedUpTo(index uint64) guard.Committed {
 	if g.stores.Logs.GetLog(index, &l) == nil {
 		return guard.Committed{Last: guard.Position{Index: index, Term: l.Term}, Log: g.stores.Logs}
 	}
-	if list, _ := g.stores.Snapshots.List(); len(list) > 0 {
-		return guard.Committed{Last: guard.Position{Index: list[0].Index, Term: list[0].Term}}
-	}
-	return guard.Committed{}
+	newest := g.stores.Snapshots.Newest()
+	return guard.Committed{Last: guard.Position{Index: newest.Index, Term: newest.Term}}
 }
 
 // stopIfRolledBack returns evidence. Unless that is nil, it first records it and ends the process.

@@ -76,8 +76,9 @@ func (h *termHistory) addIfFirstOfTerm(logs raft.LogStore, command *raft.Log) {
 // that had two leaders, even if this node's log no longer reaches back to its start.
 func (h *termHistory) check(theirs []guard.Position) error {
 	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, own := range h.positions {
+	positions := slices.Clone(h.positions) // The comparison is quadratic, and Apply needs the lock.
+	h.mu.Unlock()
+	for _, own := range positions {
 		if err := (guard.Committed{Last: own}).CheckPositions(theirs...); err != nil {
 			return err
 		}

@@ -42,7 +42,8 @@ type Backup struct {
 // OpenBackup prepares a backup that contains everything that any node confirmed before the call. It
 // reads a snapshot on this node's disk, and takes one first unless a recent enough one exists. A
 // backup therefore puts no load on the leader, needs no second copy of the state in memory, and is
-// not affected by later entries. It has no bytes of the messages that were removed from queues.
+// not affected by later entries. It has no bytes of the messages that were removed from queues,
+// except that a stale backup, or one that is taken in repair mode, may include unfinished purges.
 //
 // OpenBackup returns ErrBusy if two backups are already in progress on this node, and wraps
 // ErrBackupMayBeStale if the node cannot catch up with a leader. Any other error means that this

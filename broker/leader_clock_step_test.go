@@ -113,7 +113,7 @@ func TestShortStepOfAllClocksChangesNothing(t *testing.T) {
 	})
 }
 
-// Messages that arrive while the clocks are far off are spared by the step, whoever leads then.
+// A step spares the messages that arrived while the clocks were far off, even under a new leader.
 func TestLateArrivalsAreRememberedAcrossLeaders(t *testing.T) {
 	withClockCluster(t, func(c *clockCluster) {
 		addEntry := func() {

@@ -22,6 +22,6 @@ type Erasure struct {
 	// AddEntry adds an entry that has no effect to the log, and waits until it has been applied.
 	// The log always keeps its last few entries, so an idle cluster needs new ones.
 	AddEntry func(ctx context.Context) error
-	// Report is told what the erasure is doing, or what it is waiting for.
+	// Report receives a description of what the erasure is doing or waiting for.
 	Report func(activity string)
 }

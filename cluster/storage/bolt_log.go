@@ -16,9 +16,9 @@ import (
 // boltLog is a log in a bbolt file, which it can replace with a new file. That is the only way to
 // erase deleted entries, because bbolt leaves them in its free pages.
 //
-// After Rotate, every write goes to both files. The new file has an end of the log, and replaces
-// the old one as soon as the entries before that end have been deleted. Until then nothing depends
-// on it, and a restart deletes it.
+// After Rotate, every write goes to both files. The new file holds the entries written since
+// Rotate, and replaces the old file once all earlier entries have been deleted. Until then nothing
+// depends on it, and a restart deletes it.
 type boltLog struct {
 	path string
 

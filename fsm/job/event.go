@@ -37,6 +37,8 @@ const (
 	MessageTooLarge
 	// WasRunning means that a canceled job had a worker. Text is then its last progress.
 	WasRunning
+	// TextCut means that Text is only the beginning of what the worker reported.
+	TextCut
 )
 
 // Event is something that happened to a job. Its time is that of the stream message.

@@ -199,6 +199,7 @@ func (n *Node) Run(ctx context.Context, log replicated.Log) error {
 	}
 	wg.Go(func() { n.stats.run(ctx) })
 	wg.Go(func() { n.jobs.Run(ctx) })
+	wg.Go(func() { n.jobs.RunStatus(ctx) })
 	wg.Go(func() { n.offloadLoop(ctx) })
 	wg.Go(func() { n.eraseLoop(ctx) })
 	wg.Go(func() { n.copyKeyUsesLoop(ctx) })

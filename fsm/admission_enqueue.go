@@ -154,6 +154,7 @@ func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFi
 	} else {
 		a.first.note(q.name, a.place.id)
 		e = gen.messages.Insert(m, a.place.id, place)
+		gen.insertIndex = s.index
 		s.failures.remove(a.place.id) // They belong to the earlier message with this ID.
 		if a.place.firstDueMillis != 0 && delayMillis <= 0 {
 			gen.messages.SetNote(e, store.FirstDue, min(a.place.firstDueMillis, s.env.NowMillis))

@@ -115,6 +115,7 @@ var localFields = map[string]localField{
 	"fsm.State.removals":            arbitrary,
 	"fsm.generation.deletedAs":      disposable,
 	"fsm.generation.historyIndex":   arbitrary,
+	"fsm.generation.insertIndex":    arbitrary,
 	"fsm.origin.unroutableDelayed":  arbitrary,
 	"fsm.State.failures":            disposable,
 	"fsm.State.deliveriesScanned":   arbitrary,

@@ -38,6 +38,7 @@ type generation struct {
 	// historyIndex is the last log entry that added a message that may be a dead letter
 	// (node-local).
 	historyIndex uint64
+	insertIndex  uint64 // see JobList.InsertIndex (node-local)
 }
 
 // deferredRequeue is a message that was requeued while its generation was draining. It no longer

@@ -8,6 +8,8 @@
 //	index.go     the Bloom filters (bloom.go) that say which ranges may have an ID
 //	assemble.go  joining events into jobs (job.go); timeline.go describes them
 //	finished.go  the newest finished jobs, and the events in order
+//	status.go    the status of one job by its queue and ID, and the wait for its end (waiters.go)
+//	locator.go   the indexes (slot_table.go) by which that finds a job in a queue
 //
 // # Goroutines and locks
 //
@@ -16,4 +18,7 @@
 //
 // The index is node-local and lives only in memory. It only saves time, because a search reads
 // every range that the index does not cover.
+//
+// Finder.RunStatus wakes the requests that wait for jobs, and maintains the locator. The mutex of a
+// virtual host's indexes is taken before the state's lock, and both are held for one short step.
 package jobs

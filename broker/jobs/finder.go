@@ -20,16 +20,22 @@ type Node interface {
 		ctx context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(m *fsm.MessageView) bool,
 	) (next fsm.MessagePosition, ok bool)
 	ReadStream(serial uint64, from stream.Position) (*segment.Reader, error)
+	ReadBarrier(ctx context.Context) error
+	CutOff() (bool, <-chan struct{})
 }
 
 // Finder searches the jobs of one node's replica. It is safe for concurrent use.
 type Finder struct {
-	node  Node
-	index *index
+	node    Node
+	index   *index
+	locator *locator
+	waiters *waiterTable
 }
 
 // NewFinder returns a Finder with an empty index. It starts nothing.
-func NewFinder(node Node) *Finder { return &Finder{node: node, index: newIndex()} }
+func NewFinder(node Node) *Finder {
+	return &Finder{node: node, index: newIndex(), locator: newLocator(node), waiters: newWaiterTable()}
+}
 
 // Scope limits a search to the queues of a virtual host that a principal may read.
 type Scope = fsm.Principal
@@ -63,6 +69,7 @@ type search struct {
 	*Finder
 	Scope
 	ctx       context.Context
+	queue     string // the only queue to search, or "" for all
 	nowMillis int64
 	records   fsm.JobRecordsView
 	series    uint64          // the RecordID.Stream of the records
@@ -86,7 +93,13 @@ func (s *search) loadRecords() {
 // Find returns the jobs that have an ID, in the order in which they entered their queues. id must
 // not be empty. When ctx ends, Find returns what it has found, with a gap.
 func (f *Finder) Find(ctx context.Context, scope Scope, id string) Result {
+	return f.FindInQueue(ctx, scope, "", id)
+}
+
+// FindInQueue is like Find, but searches only one queue and its records, unless queue is empty.
+func (f *Finder) FindInQueue(ctx context.Context, scope Scope, queue, id string) Result {
 	s, t := f.newSearch(ctx, scope), newTarget(id)
+	s.queue = queue
 	var events []Event
 	var live []*Job
 	s.withPercentOfTime(50, func() { events = s.follow(t) })
@@ -253,7 +266,8 @@ func (s *search) read(one span, match func(*job.Event) bool) (events []Event, ok
 // segment until the whole segment goes, but is no longer shown.
 func (s *search) isVisible(r *stream.Record, e *job.Event) bool {
 	keepMillis := min(int64(e.KeepSeconds)*1000, s.records.AgeMillis)
-	return s.nowMillis-r.TimeMillis < keepMillis && s.mayRead(e.Queue)
+	isInScope := s.queue == "" || string(e.Queue) == s.queue
+	return isInScope && s.nowMillis-r.TimeMillis < keepMillis && s.mayRead(e.Queue)
 }
 
 // mayRead checks the user's permission for a queue, which may have been deleted.

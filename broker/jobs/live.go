@@ -56,7 +56,7 @@ func (s *search) sources() (sources []fsm.JobSource) {
 		s.node.View(func(state *fsm.State) {
 			for _, serial := range chunk {
 				source, ok := state.JobSource(s.Scope, serial)
-				if ok && s.needsWalk(&source) {
+				if ok && (s.queue == "" || source.Name == s.queue) && s.needsWalk(&source) {
 					sources = append(sources, source)
 				}
 			}

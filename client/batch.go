@@ -66,6 +66,10 @@ func (d *Delivery) BatchResult() BatchResult {
 func (d *Delivery) takeBatchHeaders() {
 	d.Batch = d.Headers.takeName(content.HeaderBatch)
 	d.DebounceID = d.Headers.takeName(content.HeaderDebounceID)
+	if d.DebounceID != "" { // The broker refuses these headers without the ID.
+		delete(d.Headers, content.HeaderDebounceFor)
+		delete(d.Headers, content.HeaderDebounceMax)
+	}
 }
 
 // takeName removes a header if it holds a name, and returns the name.

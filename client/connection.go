@@ -86,7 +86,8 @@ func (conn *connection) hasBatches() bool {
 	return conn.Server.Has(capabilityBatches) && !conn.Server.PlainHeaders
 }
 
-// checkSupport refuses a message that the broker of this connection would deliver too early.
+// checkSupport refuses a message that the broker of this connection would deliver too early or
+// too often.
 func (conn *connection) checkSupport(m *outgoing) error {
 	var reason string
 	switch {
@@ -97,6 +98,10 @@ func (conn *connection) checkSupport(m *outgoing) error {
 		reason = "Message.RunIn and Message.RunAt need TriageMQ 0.6.0 or newer; Message.Delay works with other brokers"
 	case m.needsBatches && !conn.Server.Has(capabilityBatches):
 		reason = "Message.Batch, Message.AfterBatch and Message.DebounceID need TriageMQ 0.6.0 or newer"
+	case m.needsJobKeys && conn.Server.PlainHeaders:
+		reason = "IdempotencyKey and UniqueKey need the job headers, but the virtual host has the setting job-headers=false"
+	case m.needsJobKeys && !conn.Server.Has(capabilityJobKeys):
+		reason = "IdempotencyKey, UniqueKey and DebounceFor need TriageMQ 0.7.0 or newer"
 	default:
 		return nil
 	}

@@ -39,8 +39,9 @@ type ConsumerConfig struct {
 	// Timeout limits each call of the handler by canceling its context. The default is 25 minutes.
 	Timeout time.Duration
 
-	// TimeoutFromProgress makes each call of [Delivery.Progress] restart Timeout, so that a job can
-	// run for as long as it makes progress. The handler's context then has no deadline.
+	// TimeoutFromProgress makes each checkpoint and each call of [Delivery.Progress] restart
+	// Timeout, so that a job can run for as long as it makes progress. The handler's context then
+	// has no deadline.
 	TimeoutFromProgress bool
 
 	// NoRenewal turns off renewals and progress reports. Without progress reports, a handler does
@@ -276,6 +277,7 @@ func (c *Consumer) openChannel(ctx context.Context, conn *connection, pool *work
 	cc.hasRetries = conn.Server.Has(capabilityRetries)
 	cc.hasReports = conn.Server.Has(capabilityReports)
 	cc.hasBatches = conn.hasBatches()
+	cc.hasCheckpoints = conn.Server.Has(capabilityCheckpoints) && !conn.Server.PlainHeaders
 	cc.renews = conn.Server.Has(capabilityRenew) && !c.conf.NoRenewal
 	cc.reportsProgress = cc.renews && conn.Server.Has(capabilityCancel)
 	var err error
@@ -364,13 +366,22 @@ func (c *Consumer) subscribe(ctx context.Context, cc *consumeChannel) error {
 // returns early with a [*Refusal] if the broker refuses access to the queue, and with [ErrClosed]
 // if the client is closed.
 func (c *Client) Handle(ctx context.Context, queue string, handle Handler) error {
+	consumer, err := c.Consumer(ConsumerConfig{Queue: queue})
+	if err != nil {
+		return err
+	}
+	return consumer.runCreatingQueue(ctx, handle, c.recreateQueue)
+}
+
+// runCreatingQueue is like Run, but calls create and continues whenever the queue is missing.
+func (c *Consumer) runCreatingQueue(ctx context.Context, handle Handler, create func(ctx context.Context, queue string) error) error {
 	for {
-		err := c.Consume(ctx, queue, handle)
+		err := c.Run(ctx, handle)
 		var refused *Refusal
 		if !errors.As(err, &refused) || refused.Code != notFound {
 			return err
 		}
-		if err := c.recreateQueue(ctx, queue); err != nil {
+		if err := create(ctx, c.conf.Queue); err != nil {
 			return runResult(ctx, err)
 		}
 	}

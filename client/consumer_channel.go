@@ -36,6 +36,7 @@ type consumeChannel struct {
 	hasReports       bool       // the broker takes the results of jobs
 	hasRetries       bool       // the broker numbers attempts and can snooze a job
 	hasBatches       bool       // the broker supports batches and debounce
+	hasCheckpoints   bool       // the broker stores and delivers checkpoints
 	renews           bool       // the broker supports renewals, and they are not turned off
 	reportsProgress  bool       // the same for progress reports
 	ended            chan error // capacity 2, for Cancelled and Ended
@@ -194,7 +195,7 @@ func (cc *consumeChannel) Ended(cause error) {
 // message for publishFirst. RabbitMQ, and a TriageMQ cluster below feature level 2, commit the
 // transaction anyway, and send the basic.return before the commit-ok.
 func (cc *consumeChannel) Returned(r link.Return) {
-	if cc.reportsProgress && r.Exchange == reportExchange {
+	if (cc.reportsProgress || cc.hasCheckpoints) && r.Exchange == reportExchange {
 		cc.jobs.refuse(r)
 		return
 	}
@@ -238,11 +239,13 @@ func (cc *consumeChannel) settle(d *Delivery, outcome error) {
 	case v != nil && v.reject:
 		cc.pool.failures.remove(d)
 		cc.pool.log.Warn("client: handler rejected a message", "queue", cc.queue, "id", d.ID, "reason", outcome)
+		cc.reportFailure(d, outcome)
 		cc.sendSettlement(cc.newNack(d.tag, false, 0, outcome))
 	case v != nil && v.snooze && cc.hasRetries:
 		cc.snooze(d, v)
 	default:
 		cc.pool.failures.increment(d)
+		cc.reportFailure(d, outcome)
 		cc.retry(d, v, outcome)
 	}
 }
@@ -295,20 +298,15 @@ func (cc *consumeChannel) logFailure(d *Delivery, pause time.Duration, reason er
 	cc.pool.log.Warn(message, append(attributes, "error", reason)...)
 }
 
-// reasonBytesMax is the length of the failure reason that TriageMQ stores. An error can contain a
-// whole HTTP response, and an oversized frame would close the connection.
-const reasonBytesMax = 1 << 10
-
 // newNack returns the method that nacks a message. For TriageMQ, it includes the retry delay and
 // the reason, which is stored if the message is dead-lettered.
 func (cc *consumeChannel) newNack(tag uint64, requeue bool, pause time.Duration, reason error) wire.Method {
 	if !cc.hasNackBecause {
 		return &wire.BasicNack{DeliveryTag: tag, Requeue: requeue}
 	}
-	// Without a reason, the broker would drop a rejected message.
-	text := cmp.Or(reason.Error(), "the handler returned an empty error")
+	text, _ := describeFailure(reason)
 	return &wire.BasicNackBecause{
-		DeliveryTag: tag, Requeue: requeue, PauseMillis: uint32(min(pause, delayMax).Milliseconds()), Reason: []byte(text[:min(len(text), reasonBytesMax)]),
+		DeliveryTag: tag, Requeue: requeue, PauseMillis: uint32(min(pause, delayMax).Milliseconds()), Reason: []byte(text),
 	}
 }
 

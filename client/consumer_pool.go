@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"runtime/debug"
 	"slices"
@@ -89,8 +88,9 @@ func (p *workerPool) callHandler(d *Delivery, exiting func()) (err error) {
 	defer func() {
 		switch panicValue := recover(); {
 		case panicValue != nil:
-			p.log.Error("client: handler panicked", "queue", d.Queue, "id", d.ID, "panic", panicValue, "stack", string(debug.Stack()))
-			err = fmt.Errorf("panic: %v", panicValue)
+			stack := string(debug.Stack())
+			p.log.Error("client: handler panicked", "queue", d.Queue, "id", d.ID, "panic", panicValue, "stack", stack)
+			err = &panicError{value: panicValue, stack: stack}
 		case !returned:
 			exiting()
 		}

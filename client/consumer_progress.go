@@ -56,7 +56,11 @@ const (
 )
 
 // progressReport is a publish to reportExchange. An empty text keeps the job's previous one.
-type progressReport struct{ key, progress string }
+type progressReport struct {
+	key, progress string
+	hasCheckpoint bool
+	checkpoint    []byte
+}
 
 // dueReports returns the reports that are due, and records them as sent. If there are too many,
 // the jobs that have gone longest without one come first. waiting returns the prefetched jobs.
@@ -121,16 +125,26 @@ func (cc *consumeChannel) sendReports(reports []progressReport) {
 	if len(reports) == 0 {
 		return
 	}
-	running := content.Properties{Has: content.HasHeaders, Headers: content.Table{{Name: headerRunning, Value: true}}}
-	properties := running.Append(nil)
+	plainProperties := progressProperties()
 	// An error means that the channel has ended, so there is nothing left to report on.
 	_ = cc.ch.Send(func(dst []byte, channel uint16, frameMax uint32) []byte {
 		for _, report := range reports {
+			properties := plainProperties
+			if report.hasCheckpoint {
+				properties = progressProperties(checkpointHeader(report.checkpoint))
+			}
 			m := wire.BasicPublish{Exchange: []byte(reportExchange), RoutingKey: []byte(report.key), Mandatory: true}
 			dst = wire.AppendContent(m.AppendFrame(dst, channel), channel, frameMax, properties, []byte(report.progress))
 		}
 		return dst
 	})
+}
+
+// progressProperties returns the encoded properties of a progress report with further headers.
+func progressProperties(headers ...content.Field) []byte {
+	headers = append(headers, content.Field{Name: headerRunning, Value: true})
+	properties := content.Properties{Has: content.HasHeaders, Headers: headers}
+	return properties.Append(nil)
 }
 
 // refuse handles a report that the broker has returned. Most reasons do not end the job. For
@@ -148,6 +162,8 @@ func (r *runningJobs) refuse(returned link.Return) {
 	if j == nil || j.revoked != nil { // The handler may have returned since the report.
 		return
 	}
+	j.refusals++
+	j.lastRefusal = returned.Text
 	switch {
 	case strings.HasSuffix(returned.Text, textJobCanceled):
 		j.revoked = ErrJobCanceled
@@ -248,13 +264,20 @@ func (r *runningJobs) beginCheck(j *job, now time.Time, next func() []*job) (_ [
 		}
 	}
 	r.startsSinceCheck = 0
-	check, key := make(chan struct{}), fmt.Sprint("check-", j.tag)
+	last, check := r.addCheck(fmt.Sprint("check-", j.tag))
 	for _, covered := range jobs {
 		covered.check = check
 	}
+	return append(r.recordReports(jobs, now), last), check
+}
+
+// addCheck returns a report that names no delivery, and a channel that is closed when the broker
+// has returned it. The caller must hold r.mu.
+func (r *runningJobs) addCheck(key string) (_ progressReport, answered <-chan struct{}) {
 	if r.checks == nil {
 		r.checks = map[string]chan struct{}{}
 	}
+	check := make(chan struct{})
 	r.checks[key] = check
-	return append(r.recordReports(jobs, now), progressReport{key: key}), check
+	return progressReport{key: key}, check
 }

@@ -55,6 +55,8 @@ type job struct {
 	sentProgress string
 	reportedAt   time.Time               // zero until the first progress report
 	check        <-chan struct{}         // see beginCheck
+	refusals     int                     // the number of the job's reports that the broker has returned
+	lastRefusal  string                  // the reason for the latest of those
 	revoked      error                   // ErrJobCanceled, errJobTakenBack or nil
 	cancel       context.CancelCauseFunc // cancels ctx; nil unless the handler is running
 }
@@ -135,6 +137,7 @@ type runningJobs struct {
 	reported   map[uint64]*job          // the unsettled jobs that have had a report, by tag
 	reportedAt time.Time                // the time of the last report
 	checks     map[string]chan struct{} // the unanswered checks, by the key of their last report
+	saves      uint64                   // the number of checkpoints, which makes the keys of their checks unique
 	hasHung    bool                     // a handler had outlived its context at the last tick
 
 	startsSinceCheck int         // see beginCheck

@@ -8,25 +8,32 @@ import (
 
 const (
 	reportExchange = "triagemq.report"
-	resultBytesMax = 1 << 10
+	reportBytesMax = 16 << 10
 )
 
-// SetResult sets a short text that says what the job did, such as "sent as 4711". If the handler
+// SetResult sets a text that says what the job did, such as "sent as 4711". If the handler
 // returns nil, the broker stores the text in the job's record, provided that it keeps records. It
-// cuts the text at 1,024 bytes. If the handler fails, its error is stored instead.
+// cuts the text at 16 KiB. If the handler fails, its error is stored instead.
 //
 // A later call replaces the text. SetResult must be called before the handler returns, and is not
 // safe for concurrent use. It has no effect on a stream, or with a broker that lacks reports.
 func (d *Delivery) SetResult(text string) { d.result = text }
 
-// sendResult reports the result of a delivery that is about to be acknowledged. It asks for no
-// answer, because the job has succeeded even if its report is refused.
+// sendResult reports the result of a delivery that is about to be acknowledged, if it has one.
 func (cc *consumeChannel) sendResult(d *Delivery) {
-	if d.result == "" || !cc.hasReports {
+	if d.result != "" {
+		cc.sendFinalReport(d, d.result)
+	}
+}
+
+// sendFinalReport reports the result or the error of a delivery that is about to be settled. It
+// asks for no answer, because the settlement does not depend on it.
+func (cc *consumeChannel) sendFinalReport(d *Delivery, text string) {
+	if !cc.hasReports {
 		return
 	}
 	// The extra byte makes the broker mark the text as cut.
-	body := d.result[:min(len(d.result), resultBytesMax+1)]
+	body := text[:min(len(text), reportBytesMax+1)]
 	cc.publishToBroker(reportExchange, strconv.FormatUint(d.tag, 10), body)
 }
 

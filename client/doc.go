@@ -11,11 +11,16 @@
 //	c, err := client.Open(ctx, client.Config{
 //		Endpoints: []string{"amqp://guest:guest@127.0.0.1:5672", "amqp://127.0.0.1:5673"},
 //	})
-//	err = c.Declare(ctx, client.Topology{Queues: []client.Queue{{Name: "emails"}}})
-//	err = c.Publish(ctx, client.Message{Key: "emails", Body: []byte("ada@example.org")})
-//	err = c.Handle(ctx, "emails", func(ctx context.Context, d *client.Delivery) error {
-//		return send(ctx, d.Body) // nil acknowledges the message; an error retries it.
-//	})
+//	type Email struct{ To string }
+//	welcome := client.Job[Email]{Name: "welcome", Queue: "emails"}
+//	id, err := welcome.Enqueue(ctx, c, Email{To: "ada@example.org"})
+//	err = c.Work(ctx, client.ConsumerConfig{}, welcome.Handle(
+//		func(ctx context.Context, d *client.Delivery, email Email) error {
+//			return send(ctx, email.To) // nil finishes the job; an error retries it.
+//		}))
+//
+// A [Job] is a name and a struct. A long job can use [Delivery.Step] to resume where its last
+// attempt has stopped. Jobs are built on the messages and consumers that are described below.
 //
 // # Publishing
 //

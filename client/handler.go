@@ -63,6 +63,8 @@ type Delivery struct {
 	channel    *consumeChannel
 	job        *job             // nil unless the delivery came from a broker
 	result     string           // see SetResult
+	checkpoint []byte           // see Checkpoint
+	steps      *stepState       // nil until the first step
 	decodeErr  error            // set if the properties cannot be decoded
 	txMessages []encodedMessage // published in the same transaction as the ack
 
@@ -74,7 +76,8 @@ type Delivery struct {
 // would treat the copy as a duplicate, and confirm it without enqueuing it, or would apply the
 // wrong delay.
 //
-// If plainHeaders is set, the attempt headers belong to the publisher, so they are not removed.
+// If plainHeaders is set, the headers for attempts and checkpoints belong to the publisher, so they
+// are not removed.
 func newDelivery(codec Codec, x link.Content, plainHeaders bool) *Delivery {
 	d := &Delivery{codec: codec}
 	d.Message, d.decodeErr = readMessage(x.Exchange, x.Key, x.Properties, x.Body)
@@ -85,6 +88,7 @@ func newDelivery(codec Codec, x link.Content, plainHeaders bool) *Delivery {
 	d.Attempt = d.Failures + 1
 	if !plainHeaders {
 		d.takeAttemptHeaders()
+		d.takeCheckpoint()
 	}
 	for _, header := range []string{headerDeduplication, headerFailures, headerAcquired, headerDelay} {
 		delete(d.Headers, header)
@@ -174,6 +178,9 @@ const headerFailureReason = "x-failure-reason"
 //   - An error from [RetryAfter] does the same with a delay that you choose.
 //   - An error from [Snooze] postpones the message without counting a failure.
 //   - An error from [Reject] dead-letters the message immediately.
+//
+// The broker records the text of an error. It also gets the stack trace of a panic, and of an error
+// that prints one with the verb %+v.
 //
 // The context is canceled when ConsumerConfig.Timeout expires, when ConsumerConfig.Drain expires
 // during shutdown, when the job is canceled, or when the broker takes the job back after a lost

@@ -101,9 +101,23 @@ type Message struct {
 	BatchAwaitReplay bool
 
 	// DebounceID makes the message wait for a quiet period, and replace a waiting message with the
-	// same DebounceID. It has an effect only in a queue with the policy debounce. If the broker
-	// does not support that, publishing fails. See docs/jobs/unique.md.
+	// same DebounceID. It has an effect only with DebounceFor, or in a queue with the policy
+	// debounce. If the broker does not support that, publishing fails. See docs/jobs/unique.md.
 	DebounceID string
+
+	// DebounceFor is the quiet period for DebounceID, and works in any queue. DebounceMax, if it is
+	// set, limits the total wait from the first message of a burst.
+	DebounceFor, DebounceMax time.Duration
+
+	// IdempotencyKey makes it harmless to repeat a publish, even from another process. For 24
+	// hours, the broker confirms and drops further messages with this key and the same destination.
+	// The key has at most 255 bytes. If the broker does not support it, publishing fails.
+	IdempotencyKey string
+
+	// UniqueKey makes the broker confirm and drop the message while its queue has a waiting,
+	// running or retrying job with the same key. The key has at most 255 bytes, and cannot be used
+	// with DebounceID. If the broker does not support it, publishing fails.
+	UniqueKey string
 
 	// Optional allows the message to reach no queue, which suits events that may have no
 	// subscribers. Otherwise, publishing such a message returns [ErrUnroutable].
@@ -184,6 +198,9 @@ func (m *Message) properties() (content.Properties, error) {
 	if err := m.checkBatchFields(); err != nil {
 		return p, err
 	}
+	if err := m.checkJobKeys(); err != nil {
+		return p, err
+	}
 	if m.Priority > 0 {
 		p.Has, p.Priority = p.Has|content.HasPriority, m.Priority
 	}
@@ -211,6 +228,7 @@ func (m *Message) properties() (content.Properties, error) {
 	}
 	p.Headers = m.withRunHeaders(p.Headers)
 	p.Headers = m.withBatchHeaders(p.Headers)
+	p.Headers = m.withJobKeyHeaders(p.Headers)
 	has(content.HasHeaders, len(p.Headers) > 0)
 	if n := encodedSize(p.Headers); n > headersBytesMax {
 		return p, fmt.Errorf("client: the headers are %d bytes, but the limit is %d; put large values in the body", n, headersBytesMax)

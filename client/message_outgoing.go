@@ -10,11 +10,12 @@ type outgoing struct {
 	// These fields are for connection.checkSupport.
 	runsLater    bool
 	needsBatches bool
+	needsJobKeys bool
 }
 
 func (m *Message) outgoing() outgoing {
 	return outgoing{
 		Exchange: m.Exchange, Key: m.Key, Body: m.Body, Optional: m.Optional,
-		runsLater: m.runsLater(), needsBatches: m.needsBatches(),
+		runsLater: m.runsLater(), needsBatches: m.needsBatches(), needsJobKeys: m.needsJobKeys(),
 	}
 }

@@ -14,8 +14,7 @@ const capabilityRunLater = "triagemq.run_later"
 // early.
 func (m *Message) withRunHeaders(headers content.Table) content.Table {
 	if m.RunIn > 0 {
-		millis := (m.RunIn - 1).Milliseconds() + 1
-		headers = withField(headers, content.HeaderRunIn, millis)
+		headers = withField(headers, content.HeaderRunIn, millisRoundedUp(m.RunIn))
 	}
 	if !m.RunAt.IsZero() {
 		headers = withField(headers, content.HeaderRunAt, m.RunAt.UTC().Format(time.RFC3339Nano))

@@ -24,6 +24,15 @@ type panicError struct {
 
 func (e *panicError) Error() string { return fmt.Sprintf("panic: %v", e.value) }
 
+// StackTrace implements stackError.
+func (e *panicError) StackTrace() string { return e.stack }
+
+// stackError is an error that has a stack trace.
+type stackError interface {
+	error
+	StackTrace() string
+}
+
 // formattedError is an error that may print a stack trace with the verb %+v, as those of
 // github.com/pkg/errors and similar packages do.
 type formattedError interface {
@@ -33,8 +42,8 @@ type formattedError interface {
 
 // stackTraceOf returns the stack trace of a failure, or "" if it has none.
 func stackTraceOf(failure error) string {
-	if panicked, ok := errors.AsType[*panicError](failure); ok {
-		return panicked.stack
+	if traced, ok := errors.AsType[stackError](failure); ok {
+		return traced.StackTrace()
 	}
 	formatted, ok := errors.AsType[formattedError](failure)
 	if !ok {

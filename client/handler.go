@@ -180,7 +180,7 @@ const headerFailureReason = "x-failure-reason"
 //   - An error from [Reject] dead-letters the message immediately.
 //
 // The broker records the text of an error. It also gets the stack trace of a panic, and of an error
-// that prints one with the verb %+v.
+// that has a method StackTrace() string or prints a trace with the verb %+v.
 //
 // The context is canceled when ConsumerConfig.Timeout expires, when ConsumerConfig.Drain expires
 // during shutdown, when the job is canceled, or when the broker takes the job back after a lost

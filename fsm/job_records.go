@@ -173,6 +173,9 @@ func (s *State) yieldJobRecords(v *vhost) {
 // event is kept for forMillis.
 func (s *State) appendJobEvent(v *vhost, e *job.Event, forMillis int64) {
 	e.KeepSeconds = wholeSeconds(forMillis)
+	if s.env.Level >= feature.TracedJobRecords {
+		e.StoreTrace()
+	}
 	s.jobBuffer, s.jobTexts = e.Append(append(s.jobBuffer[:0], noProperties...)), s.jobTexts[:0]
 	m := stream.Message{Properties: s.jobBuffer[:len(noProperties)], Body: s.jobBuffer[len(noProperties):]}
 	s.env.Work += workJobEvent

@@ -7,7 +7,8 @@
 //
 // An event is the body of a stream message, and has this layout:
 //
-//	event  version u8 = 1 | kind u8 | outcome u8 | flags u8 | number × 9 | text × 15 | body
+//	event  version u8 | kind u8 | outcome u8 | flags u8 | trace | number × 9 | text × 15 | body
+//	trace  nothing in version 1, and the 16 bytes of a trace ID in version 2
 //	text   0, if it equals the text before it, or else its length + 1 | bytes
 //
 // Numbers and lengths are unsigned varints. Event.numbers and Event.texts list the fields in order.

@@ -81,7 +81,11 @@ func (e *Event) NextPlace() store.ID {
 // Has reports whether a flag is set.
 func (f Flags) Has(flag Flags) bool { return f&flag != 0 }
 
-const eventVersion = 1
+// An event's first byte is its version. Only an event with a trace ID has the second one.
+const (
+	eventVersion       = 1
+	tracedEventVersion = 2
+)
 
 func (e *Event) numbers() [9]*uint64 {
 	return [...]*uint64{
@@ -99,7 +103,12 @@ func (e *Event) texts() [15]*[]byte {
 
 // Append appends the encoded event to dst.
 func (e *Event) Append(dst []byte) []byte {
-	dst = append(dst, eventVersion, byte(e.Kind), byte(e.Outcome), byte(e.Flags))
+	if e.storedTrace == (TraceID{}) {
+		dst = append(dst, eventVersion, byte(e.Kind), byte(e.Outcome), byte(e.Flags))
+	} else {
+		dst = append(dst, tracedEventVersion, byte(e.Kind), byte(e.Outcome), byte(e.Flags))
+		dst = append(dst, e.storedTrace[:]...)
+	}
 	for _, n := range e.numbers() {
 		dst = binary.AppendUvarint(dst, *n)
 	}
@@ -122,11 +131,19 @@ var ErrMalformed = errors.New("a job event is malformed")
 // Decode sets all fields from an encoded event. The slices alias b.
 func (e *Event) Decode(b []byte) error {
 	const headBytes = 4
-	if len(b) < headBytes || b[0] != eventVersion {
+	if len(b) < headBytes {
 		return ErrMalformed
 	}
+	version := b[0]
 	e.Kind, e.Outcome, e.Flags = Kind(b[1]), Outcome(b[2]), Flags(b[3])
+	e.headers, e.storedTrace = nil, TraceID{}
 	b = b[headBytes:]
+	switch {
+	case version == tracedEventVersion && len(b) >= len(e.storedTrace):
+		e.storedTrace, b = TraceID(b), b[len(e.storedTrace):]
+	case version != eventVersion:
+		return ErrMalformed
+	}
 	for _, n := range e.numbers() {
 		value, size := binary.Uvarint(b)
 		if size <= 0 {

@@ -45,7 +45,7 @@ func TestDecodeRefusesMalformedEvents(t *testing.T) {
 	valid := exampleEvent.Append(nil)
 	const headBytes = 4
 	for name, encoded := range map[string][]byte{
-		"later version":            slices.Concat([]byte{eventVersion + 1}, valid[1:]),
+		"later version":            slices.Concat([]byte{tracedEventVersion + 1}, valid[1:]),
 		"number that is too large": slices.Concat(valid[:headBytes], bytes.Repeat([]byte{0xff}, 10), valid[headBytes:]),
 	} {
 		if err := new(Event).Decode(encoded); !errors.Is(err, ErrMalformed) {
@@ -59,7 +59,10 @@ func FuzzDecode(f *testing.F) {
 	f.Add(exampleEvent.Append(nil))
 	f.Add((&content.Properties{Has: content.HasHeaders, Headers: content.Table{{Name: "task", Value: "t"}}}).Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		new(Identity).Scan(b)
+		var id Identity
+		id.Scan(b)
+		id.Trace()
+		ParseTraceParent(b)
 		var first, second Event
 		if first.Decode(b) != nil {
 			return

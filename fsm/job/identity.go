@@ -22,6 +22,9 @@ type Identity struct {
 	// SQS client has received it.
 	SQSID []byte
 	Type  []byte // the type property, or else the name of the Celery task
+
+	headers     []byte  // of the message that Scan has read, or nil
+	storedTrace TraceID // the one in an event's encoding; see Trace
 }
 
 // Scan fills in a zero Identity from a message's properties, except for SQSID. The fields alias
@@ -33,6 +36,7 @@ func (id *Identity) Scan(properties []byte) {
 	if found.Headers == nil {
 		return
 	}
+	id.headers = found.Headers
 	task := headerText(found.Headers, "task")
 	if len(task) == 0 {
 		return

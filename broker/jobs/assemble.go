@@ -87,7 +87,8 @@ func (j *Job) addAttempt(e *Event) {
 	j.Attempts = slices.DeleteFunc(j.Attempts, func(a Attempt) bool { return a.Delivery == e.Attempt })
 	j.Attempts = append(j.Attempts, Attempt{
 		Delivery: e.Attempt, StartedMillis: e.AtMillis - e.RunMillis, EndedMillis: e.AtMillis, Outcome: e.Outcome,
-		Failed: e.Flags.Has(job.Failed), endedAsFailure: e.Flags.Has(job.Failed), User: e.User, Worker: e.Worker, Text: e.Text,
+		Failed: e.Flags.Has(job.Failed), endedAsFailure: e.Flags.Has(job.Failed), User: e.User, Worker: e.Worker,
+		Text: e.Text, TextCut: e.Flags.Has(job.TextCut),
 	})
 }
 
@@ -96,7 +97,8 @@ func (j *Job) addLateReport(report *Event) {
 	for i := range slices.Backward(j.Attempts) {
 		a := &j.Attempts[i]
 		if a.StartedMillis <= report.AtMillis {
-			a.Text, a.Failed, a.User = report.Text, a.Failed || report.Flags.Has(job.Failed), cmp.Or(a.User, report.User)
+			a.Text, a.TextCut = report.Text, report.Flags.Has(job.TextCut)
+			a.Failed, a.User = a.Failed || report.Flags.Has(job.Failed), cmp.Or(a.User, report.User)
 			if !a.Running {
 				a.ReportedMillis = report.AtMillis
 			}
@@ -214,20 +216,27 @@ func (j *Job) finish() {
 		j.remembered = nil
 	}
 	j.numberAttempts()
+	j.setError(j.Error, j.ErrorCut)
 	j.Attempts = slices.Concat(j.remembered, j.Attempts)
 	j.Attempts = j.Attempts[max(len(j.Attempts)-attemptsMax, 0):]
 	for i := range j.Attempts {
 		switch attempt := &j.Attempts[i]; {
 		case attempt.IsResult():
-			j.Error, j.Result = "", attempt.Text
+			j.setError("", false)
+			j.Result, j.ResultCut = attempt.Text, attempt.TextCut
 		case attempt.Failed && attempt.Text != "":
-			j.Error = attempt.Text
+			j.setError(attempt.Text, attempt.TextCut)
 		}
 	}
 	if j.End != nil {
 		j.Reason = j.End.Reason
 		j.State, j.Failed = j.finalState()
 	}
+}
+
+func (j *Job) setError(text string, isCut bool) {
+	j.Error, j.StackTrace = SplitError(text)
+	j.ErrorCut = isCut
 }
 
 // numberAttempts derives the numbers that workers saw in x-job-attempt from the numbers of the
@@ -290,9 +299,10 @@ func (j *Job) finalState() (state State, failed bool) {
 // jobOfStrayReport describes a job of which only a report is known.
 func jobOfStrayReport(report *Event) *Job {
 	j := &Job{Subject: Subject{Queue: report.Queue, MessageID: report.MessageID}, State: Unknown, Failed: report.Flags.Has(job.Failed)}
-	j.Attempts = []Attempt{{Failed: j.Failed, User: report.User, Text: report.Text, ReportedMillis: report.AtMillis}}
+	isCut := report.Flags.Has(job.TextCut)
+	j.Attempts = []Attempt{{Failed: j.Failed, User: report.User, Text: report.Text, TextCut: isCut, ReportedMillis: report.AtMillis}}
 	if j.Failed {
-		j.Error = report.Text
+		j.setError(report.Text, isCut)
 	}
 	return j
 }

@@ -40,7 +40,7 @@ type span struct{ first, next uint64 }
 // block describes a span of events.
 type block struct {
 	span
-	filter  bloom // of the IDs and places; nil if the span could not be read
+	filter  bloom // of the IDs, traces and places; nil if the span could not be read
 	hasBulk bool  // it has a job.KindBulk event
 }
 
@@ -137,6 +137,9 @@ func (h hasher) appendKeys(keys []key, e *job.Event) []key {
 		if len(id) > 0 && !bytes.Equal(id, previous) {
 			keys, previous = append(keys, h.ofID(id)), id
 		}
+	}
+	if trace := e.Trace(); trace != (job.TraceID{}) {
+		keys = append(keys, h.ofID(trace[:]))
 	}
 	if e.PlaceIndex != 0 {
 		keys = append(keys, h.ofPlace(e.Place()))

@@ -51,8 +51,11 @@ type Job struct {
 	Attempts     []Attempt // the latest that are known, oldest first
 	Deliveries   int       // in this queue
 	AttemptCount int       // the deliveries that count as attempts; see Attempt.counts
-	Error        string    // the last one; empty once the job has succeeded
+	Error        string    // the summary of the last one; empty once the job has succeeded
+	StackTrace   string    // of that error
 	Result       string
+	// ErrorCut and ResultCut mean that the worker's text was longer than what the job has of it.
+	ErrorCut, ResultCut bool
 
 	Wait      fsm.KeyWait // what a ready job waits for
 	BoundFor  []string    // the first queues to which a scheduled or retrying job will go
@@ -94,7 +97,8 @@ type Attempt struct {
 	Failed                     bool
 	endedAsFailure             bool // Failed, before any late report
 	User, Worker               string
-	Text                       string // the error or the result
+	Text                       string // the error with its stack trace, or the result
+	TextCut                    bool
 	// ReportedMillis is set if Text comes from a report that arrived after the attempt had ended.
 	ReportedMillis int64
 	// Progress is the last progress of an attempt that is running or was canceled. ProgressMillis

@@ -68,13 +68,14 @@ type Subject struct {
 
 	MessageID, CorrelationID, TaskID, SQSID string
 	Type, Key                               string
+	Trace                                   job.TraceID
 	EnqueuedMillis                          int64 // approximate; see fsm.MessageView.SinceMillis
 }
 
 func subjectOf(queue string, place store.ID, id *job.Identity) Subject {
 	return Subject{
 		Queue: queue, Place: place, MessageID: string(id.MessageID), CorrelationID: string(id.CorrelationID),
-		TaskID: string(id.TaskID), SQSID: string(id.SQSID), Type: string(id.Type),
+		TaskID: string(id.TaskID), SQSID: string(id.SQSID), Type: string(id.Type), Trace: id.Trace(),
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 type target struct {
 	ids    []string
 	places []store.ID
+	trace  job.TraceID // zero unless the target includes all jobs of a trace
 }
 
 func newTarget(id string) *target {
@@ -23,8 +24,18 @@ func newTarget(id string) *target {
 	return t
 }
 
+// newTargetWithTrace is like newTarget, but also takes a trace ID or a traceparent. It is not for
+// callers that act on what they find, or that need one job.
+func newTargetWithTrace(id string) *target {
+	t := newTarget(id)
+	t.trace = cmp.Or(job.ParseTraceID([]byte(id)), job.ParseTraceParent([]byte(id)))
+	return t
+}
+
+func (t *target) hasTrace() bool { return t.trace != job.TraceID{} }
+
 func (t *target) matches(id *job.Identity, place store.ID) bool {
-	return slices.ContainsFunc(t.ids, id.Has) || slices.Contains(t.places, place)
+	return slices.ContainsFunc(t.ids, id.Has) || slices.Contains(t.places, place) || t.hasTrace() && id.Trace() == t.trace
 }
 
 func (t *target) keys(h hasher) (keys []key) {
@@ -33,6 +44,9 @@ func (t *target) keys(h hasher) (keys []key) {
 	}
 	for _, place := range t.places {
 		keys = append(keys, h.ofPlace(place))
+	}
+	if t.hasTrace() {
+		keys = append(keys, h.ofID(t.trace[:]))
 	}
 	return keys
 }
@@ -46,6 +60,11 @@ func (t *target) extend(events []Event) (extended bool) {
 		lasting := cmp.Or(e.TaskID, e.MessageID)
 		switch {
 		case isSought(e.MessageID) || isSought(e.CorrelationID) || isSought(e.TaskID):
+		case t.hasTrace() && e.Trace == t.trace:
+			// The trace lasts too, but Celery's reports come after the ack and have only the task ID.
+			if e.TaskID != "" && len(t.ids) <= JobsMax {
+				t.ids, extended = append(t.ids, e.TaskID), true
+			}
 		case lasting != "":
 			t.ids, extended = append(t.ids, lasting), true
 		case e.NextPlace != store.ID{} && !slices.Contains(t.places, e.NextPlace):

@@ -16,7 +16,18 @@ type Step struct {
 	AtMillis int64  // 0 for the present state, and if the time is not known
 	Event    string // "enqueued", "delivered", "progress", "reported", "failed", a job.Outcome or a State
 	Text     string // one or two sentences
-	Detail   string // the worker's error or result, or ""
+	Detail   string // the summary of the worker's error, its result, or ""
+
+	StackTrace string // of the error
+	Cut        bool   // the worker's text was longer
+}
+
+// addText adds the error or the result of an attempt.
+func (s *Step) addText(a *Attempt) {
+	s.Detail, s.Cut = a.Text, a.TextCut
+	if a.Failed {
+		s.Detail, s.StackTrace = SplitError(a.Text)
+	}
 }
 
 // Timeline describes what has happened to the job, oldest first.
@@ -58,14 +69,15 @@ func (a *Attempt) appendSteps(steps []Step) []Step {
 	if !a.Running && a.Number != 0 && a.Outcome != job.Canceled { // The job's end has that step.
 		end := Step{AtMillis: a.EndedMillis, Event: cmp.Or(a.Outcome.String(), "failed"), Text: a.describeEnd()}
 		if !isReportedApart {
-			end.Detail = a.Text
+			end.addText(a)
 		}
 		steps = append(steps, end)
 	}
 	if !isReportedApart {
 		return steps
 	}
-	report := Step{AtMillis: a.ReportedMillis, Event: "reported", Text: "The worker sent a report.", Detail: a.Text}
+	report := Step{AtMillis: a.ReportedMillis, Event: "reported", Text: "The worker sent a report."}
+	report.addText(a)
 	if a.Failed {
 		report.Text = "The worker reported a failure."
 	}

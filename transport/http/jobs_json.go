@@ -14,11 +14,39 @@ func newJobSearch() schema.JobSearch {
 	return schema.JobSearch{Jobs: []schema.Job{}, BulkActions: []schema.JobBulkAction{}, Gaps: []schema.JobGap{}, Complete: true}
 }
 
-// addJobResult adds what a search of one virtual host has found.
+// addFoundJobs adds what a search by ID has found in one virtual host.
+func addFoundJobs(search *schema.JobSearch, vhost string, result jobs.Result, traces TraceURL) {
+	for _, j := range result.Jobs {
+		found := jobJSON(vhost, j)
+		found.TraceURL = traces.For(j.Trace)
+		search.Jobs = append(search.Jobs, found)
+	}
+	addCoverage(search, vhost, result)
+}
+
+// addJobResult adds a list of the jobs of one virtual host, without their long texts.
 func addJobResult(search *schema.JobSearch, vhost string, result jobs.Result) {
 	for _, j := range result.Jobs {
-		search.Jobs = append(search.Jobs, jobJSON(vhost, j))
+		search.Jobs = append(search.Jobs, withoutLongTexts(jobJSON(vhost, j)))
 	}
+	addCoverage(search, vhost, result)
+}
+
+func withoutLongTexts(j schema.Job) schema.Job {
+	result, isCut := jobs.Shorten(j.Result)
+	j.Result, j.ResultCut = result, j.ResultCut || isCut
+	j.StackTrace, j.StackTraceCut = "", false
+	for i := range j.Timeline {
+		step := &j.Timeline[i]
+		step.Detail, isCut = jobs.Shorten(step.Detail)
+		step.Cut = step.Cut || isCut || step.StackTrace != ""
+		step.StackTrace = ""
+	}
+	return j
+}
+
+// addCoverage adds what a result says about the jobs that it may lack.
+func addCoverage(search *schema.JobSearch, vhost string, result jobs.Result) {
 	for i := range result.Bulk {
 		e := &result.Bulk[i]
 		search.BulkActions = append(search.BulkActions, schema.JobBulkAction{
@@ -56,7 +84,7 @@ func jobJSON(vhost string, j *jobs.Job) schema.Job {
 		Reason: j.Reason, Error: j.Error, Result: j.Result, AttemptCount: j.AttemptCount, DeliveryCount: j.Deliveries,
 		Attempts: []schema.JobAttempt{}, PayloadBytes: j.BodyBytes, Payload: payloadState(j), Actions: []string{},
 		BoundFor: j.BoundFor, DiedIn: j.DiedIn, CanceledBy: j.CanceledBy, Batch: j.Batch, Debounced: j.Debounced,
-		Deletion: j.Deletion,
+		Deletion: j.Deletion, TraceID: j.Trace.String(), StackTrace: j.StackTrace, StackTraceCut: j.ErrorCut, ResultCut: j.ResultCut,
 	}
 	if j.AwaitedBatch != nil {
 		out.AwaitedBatch = j.AwaitedBatch.Name
@@ -78,6 +106,7 @@ func jobJSON(vhost string, j *jobs.Job) schema.Job {
 	for _, step := range j.Timeline() {
 		out.Timeline = append(out.Timeline, schema.JobStep{
 			Time: timeOrZero(step.AtMillis), Event: step.Event, Text: step.Text, Detail: step.Detail,
+			StackTrace: step.StackTrace, Cut: step.Cut,
 		})
 	}
 	for _, action := range j.Actions() {
@@ -104,9 +133,9 @@ func attemptJSON(a *jobs.Attempt) schema.JobAttempt {
 		Outcome: a.Outcome.String(), Failed: a.Failed, User: a.User, Worker: a.Worker,
 	}
 	if a.Failed {
-		out.Error = a.Text
+		out.Error, _ = jobs.SplitError(a.Text)
 	} else {
-		out.Result = a.Text
+		out.Result, _ = jobs.Shorten(a.Text)
 	}
 	return out
 }
@@ -118,11 +147,38 @@ func jobEventJSON(e *jobs.Event) schema.JobEvent {
 		MessageID: e.MessageID, CorrelationID: e.CorrelationID, TaskID: e.TaskID, Type: e.Type, Key: e.Key,
 		Outcome: e.Outcome.String(), Failed: e.IsFailure(), Attempt: e.Attempt, RunMillis: e.RunMillis,
 		User: e.User, Worker: e.Worker, Text: e.Text, Reason: e.Reason, WentTo: e.To,
+		TraceID: e.Trace.String(), TextCut: e.Flags.Has(job.TextCut),
 	}
 	if e.Kind == job.KindBulk {
 		out.Jobs = e.Count
 	}
 	return out
+}
+
+// keptJobFields returns what the last event of a job adds to its kept message. The fields have the
+// same names as in schema.Job.
+func keptJobFields(end *jobs.Event, traces TraceURL) (fields object) {
+	add := func(name, text string) {
+		if text != "" {
+			fields = append(fields, field{name, text})
+		}
+	}
+	add("trace_id", end.Trace.String())
+	add("trace_url", traces.For(end.Trace))
+	cutField := "result_cut"
+	switch {
+	case end.IsFailure():
+		summary, stackTrace := jobs.SplitError(end.Text)
+		add("error", summary)
+		add("stack_trace", stackTrace)
+		cutField = "stack_trace_cut"
+	case end.Outcome == job.Acked:
+		add("result", end.Text)
+	}
+	if end.Flags.Has(job.TextCut) {
+		fields = append(fields, field{cutField, true})
+	}
+	return fields
 }
 
 func jobTypeJSON(v *fsm.JobTypeView) schema.JobType {

@@ -41,6 +41,9 @@ type Job struct {
 	SQSID         string `json:"sqs_id,omitempty"` // the MessageId for SQS, unless that is MessageID
 	Type          string `json:"type,omitempty"`
 	Key           string `json:"key,omitempty"`
+	TraceID       string `json:"trace_id,omitempty"` // from the header traceparent
+	// TraceURL is the page of the trace. Only a search by ID has it, and only with `--trace-url`.
+	TraceURL string `json:"trace_url,omitempty"`
 
 	PublishedAt time.Time `json:"published_at,omitempty" api:"millis"`
 	DueAt       time.Time `json:"due_at,omitempty" api:"millis"`
@@ -49,8 +52,13 @@ type Job struct {
 	Reason      string    `json:"reason,omitempty"`
 	WentTo      string    `json:"went_to,omitempty"`
 	WentToID    string    `json:"went_to_id,omitempty"` // its ID there
-	Error       string    `json:"error,omitempty"`
-	Result      string    `json:"result,omitempty"`
+	Error       string    `json:"error,omitempty"`      // the first line of the last error
+	Result      string    `json:"result,omitempty"`     // in a list, at most its first 1,024 bytes
+
+	// StackTrace has the other lines of the last error. Only a search by ID has it.
+	StackTrace    string `json:"stack_trace,omitempty"`
+	StackTraceCut bool   `json:"stack_trace_cut,omitempty"` // whether its end is missing
+	ResultCut     bool   `json:"result_cut,omitempty"`      // whether the end of the result is missing
 
 	// BoundFor has the first few queues to which a scheduled or retrying job will go.
 	BoundFor []string `json:"bound_for,omitempty"`
@@ -92,8 +100,8 @@ type JobAttempt struct {
 	Failed    bool      `json:"failed"`
 	User      string    `json:"user,omitempty"`
 	Worker    string    `json:"worker,omitempty"`
-	Error     string    `json:"error,omitempty"`
-	Result    string    `json:"result,omitempty"`
+	Error     string    `json:"error,omitempty"`  // the first line; the timeline has the stack trace
+	Result    string    `json:"result,omitempty"` // at most its first 1,024 bytes
 }
 
 // JobStep is one line of a job's timeline. Detail holds text that a worker reported.
@@ -102,6 +110,9 @@ type JobStep struct {
 	Event  string    `json:"event"`
 	Text   string    `json:"text"`
 	Detail string    `json:"detail,omitempty"`
+	// StackTrace has the other lines of the error in Detail. Only a search by ID has it.
+	StackTrace string `json:"stack_trace,omitempty"`
+	Cut        bool   `json:"cut,omitempty"` // whether the end of the worker's text is missing
 }
 
 // JobCancellation is the result of canceling the jobs that have an ID.
@@ -154,6 +165,7 @@ type JobEvent struct {
 	TaskID        string    `json:"task_id,omitempty"`
 	Type          string    `json:"type,omitempty"`
 	Key           string    `json:"key,omitempty"`
+	TraceID       string    `json:"trace_id,omitempty"`
 	Outcome       string    `json:"outcome,omitempty"`
 	Failed        bool      `json:"failed"`
 	Attempt       int       `json:"attempt,omitempty"`
@@ -161,6 +173,7 @@ type JobEvent struct {
 	User          string    `json:"user,omitempty"`
 	Worker        string    `json:"worker,omitempty"`
 	Text          string    `json:"text,omitempty"`
+	TextCut       bool      `json:"text_cut,omitempty"` // whether the end of the text is missing
 	Reason        string    `json:"reason,omitempty"`
 	WentTo        string    `json:"went_to,omitempty"`
 	Jobs          int       `json:"jobs,omitempty"`

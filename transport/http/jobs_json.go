@@ -155,32 +155,6 @@ func jobEventJSON(e *jobs.Event) schema.JobEvent {
 	return out
 }
 
-// keptJobFields returns what the last event of a job adds to its kept message. The fields have the
-// same names as in schema.Job.
-func keptJobFields(end *jobs.Event, traces TraceURL) (fields object) {
-	add := func(name, text string) {
-		if text != "" {
-			fields = append(fields, field{name, text})
-		}
-	}
-	add("trace_id", end.Trace.String())
-	add("trace_url", traces.For(end.Trace))
-	cutField := "result_cut"
-	switch {
-	case end.IsFailure():
-		summary, stackTrace := jobs.SplitError(end.Text)
-		add("error", summary)
-		add("stack_trace", stackTrace)
-		cutField = "stack_trace_cut"
-	case end.Outcome == job.Acked:
-		add("result", end.Text)
-	}
-	if end.Flags.Has(job.TextCut) {
-		fields = append(fields, field{cutField, true})
-	}
-	return fields
-}
-
 func jobTypeJSON(v *fsm.JobTypeView) schema.JobType {
 	c := &v.Recent
 	// A failure that is reported after the ack can belong to an attempt of more than an hour ago.

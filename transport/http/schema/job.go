@@ -41,7 +41,7 @@ type Job struct {
 	SQSID         string `json:"sqs_id,omitempty"` // the MessageId for SQS, unless that is MessageID
 	Type          string `json:"type,omitempty"`
 	Key           string `json:"key,omitempty"`
-	TraceID       string `json:"trace_id,omitempty"` // from the header traceparent
+	TraceID       string `json:"trace_id,omitempty"` // the trace ID in its header `traceparent`
 	// TraceURL is the page of the trace. Only a search by ID has it, and only with `--trace-url`.
 	TraceURL string `json:"trace_url,omitempty"`
 
@@ -52,12 +52,12 @@ type Job struct {
 	Reason      string    `json:"reason,omitempty"`
 	WentTo      string    `json:"went_to,omitempty"`
 	WentToID    string    `json:"went_to_id,omitempty"` // its ID there
-	Error       string    `json:"error,omitempty"`      // the first line of the last error
+	Error       string    `json:"error,omitempty"`      // the summary of the last error
 	Result      string    `json:"result,omitempty"`     // in a list, at most its first 1,024 bytes
 
-	// StackTrace has the other lines of the last error. Only a search by ID has it.
+	// The stack trace of the last error. Only a search by ID has it.
 	StackTrace    string `json:"stack_trace,omitempty"`
-	StackTraceCut bool   `json:"stack_trace_cut,omitempty"` // whether its end is missing
+	StackTraceCut bool   `json:"stack_trace_cut,omitempty"` // whether the end of the error is missing
 	ResultCut     bool   `json:"result_cut,omitempty"`      // whether the end of the result is missing
 
 	// BoundFor has the first few queues to which a scheduled or retrying job will go.
@@ -90,6 +90,22 @@ type Job struct {
 	Actions      []string `json:"actions"` // "run_now", "replay", "cancel" or "run_again"
 }
 
+// JobTraces is what the routes for a single message add about its job. Lists do not have it.
+type JobTraces struct {
+	TraceID       string `json:"trace_id,omitempty"`        // the trace ID in its header `traceparent`
+	TraceURL      string `json:"trace_url,omitempty"`       // the page of the trace, with `--trace-url`
+	StackTrace    string `json:"stack_trace,omitempty"`     // the stack trace of its last error
+	StackTraceCut bool   `json:"stack_trace_cut,omitempty"` // whether the end of the error is missing
+}
+
+// JobEnd is what the record of a finished job adds to its kept message.
+type JobEnd struct {
+	JobTraces
+	Error     string `json:"error,omitempty"`      // the summary of the error with which it ended
+	Result    string `json:"result,omitempty"`     // its result
+	ResultCut bool   `json:"result_cut,omitempty"` // whether the end of the result is missing
+}
+
 // JobAttempt is one delivery of a job.
 type JobAttempt struct {
 	Number    int       `json:"number"`
@@ -100,7 +116,7 @@ type JobAttempt struct {
 	Failed    bool      `json:"failed"`
 	User      string    `json:"user,omitempty"`
 	Worker    string    `json:"worker,omitempty"`
-	Error     string    `json:"error,omitempty"`  // the first line; the timeline has the stack trace
+	Error     string    `json:"error,omitempty"`  // the summary; the timeline has the stack trace
 	Result    string    `json:"result,omitempty"` // at most its first 1,024 bytes
 }
 
@@ -110,7 +126,7 @@ type JobStep struct {
 	Event  string    `json:"event"`
 	Text   string    `json:"text"`
 	Detail string    `json:"detail,omitempty"`
-	// StackTrace has the other lines of the error in Detail. Only a search by ID has it.
+	// The stack trace of the error in `detail`. Only a search by ID has it.
 	StackTrace string `json:"stack_trace,omitempty"`
 	Cut        bool   `json:"cut,omitempty"` // whether the end of the worker's text is missing
 }
@@ -165,7 +181,7 @@ type JobEvent struct {
 	TaskID        string    `json:"task_id,omitempty"`
 	Type          string    `json:"type,omitempty"`
 	Key           string    `json:"key,omitempty"`
-	TraceID       string    `json:"trace_id,omitempty"`
+	TraceID       string    `json:"trace_id,omitempty"` // the trace ID in its header `traceparent`
 	Outcome       string    `json:"outcome,omitempty"`
 	Failed        bool      `json:"failed"`
 	Attempt       int       `json:"attempt,omitempty"`

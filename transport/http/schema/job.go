@@ -53,7 +53,7 @@ type Job struct {
 	WentTo      string    `json:"went_to,omitempty"`
 	WentToID    string    `json:"went_to_id,omitempty"` // its ID there
 	Error       string    `json:"error,omitempty"`      // the summary of the last error
-	Result      string    `json:"result,omitempty"`     // in a list, at most its first 1,024 bytes
+	Result      string    `json:"result,omitempty"`     // the last result; in a list, at most 1,024 bytes
 
 	// The stack trace of the last error. Only a search by ID has it.
 	StackTrace    string `json:"stack_trace,omitempty"`
@@ -116,8 +116,8 @@ type JobAttempt struct {
 	Failed    bool      `json:"failed"`
 	User      string    `json:"user,omitempty"`
 	Worker    string    `json:"worker,omitempty"`
-	Error     string    `json:"error,omitempty"`  // the summary; the timeline has the stack trace
-	Result    string    `json:"result,omitempty"` // at most its first 1,024 bytes
+	Error     string    `json:"error,omitempty"`  // the summary of its error
+	Result    string    `json:"result,omitempty"` // at most 1,024 bytes of the result
 }
 
 // JobStep is one line of a job's timeline. Detail holds text that a worker reported.

@@ -52,8 +52,6 @@ fields:
     reason: Why it was dead-lettered or dropped.
     went_to: Its next queue.
     went_to_id: Its `id` there.
-    error: The last error that a worker reported.
-    result: The last result that a worker reported.
     bound_for: Up to three queues to which a scheduled or retrying job will go.
     died_in: The queue in which a dead letter failed.
     batch: The batch of which it is a member, while it is in its queue.
@@ -90,8 +88,6 @@ fields:
     failed: Whether it failed.
     user: The worker's user.
     worker: The worker's name.
-    error: The error that the worker reported.
-    result: The result that the worker reported.
   JobStep:
     time: When it happened.
     event: The kind of step.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/cursor"
+	"github.com/triagemq/triagemq/broker/jobs"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
@@ -32,6 +33,7 @@ type Broker interface {
 
 	CancelJobs(ctx context.Context, who broker.Principal, queue, id string) (broker.Cancellation, error)
 	ReportProgress(ctx context.Context, who broker.Principal, queue, id, progress string) error
+	JobFinder() *jobs.Finder
 
 	OpenReplyAddress(t broker.ReplyTaker) (address string)
 	CloseReplyAddress(address string)

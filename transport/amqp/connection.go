@@ -85,6 +85,7 @@ type connection struct {
 	streams connectionStreams // has its own rules for locking
 
 	waitingForBroker atomic.Bool   // the reader is waiting for the broker, not for the client
+	questions        atomic.Int32  // those that have not been answered yet
 	writerSignal     chan struct{} // capacity 1
 	writerDone       chan struct{}
 	readerSignal     chan struct{} // capacity 1; see wakeReader

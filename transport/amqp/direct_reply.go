@@ -2,6 +2,7 @@ package amqp
 
 import (
 	"bytes"
+	"context"
 	"strings"
 
 	"github.com/triagemq/triagemq/broker"
@@ -31,6 +32,9 @@ const (
 type replyConsumer struct {
 	tag     string
 	address string // empty if the channel has no such consumer
+	// ctx ends with the consumer, and with it the questions whose answers it would get.
+	ctx    context.Context
+	cancel context.CancelFunc
 }
 
 // consumeDirectReplies handles basic.consume on the pseudo-queue.
@@ -51,7 +55,8 @@ func (ch *channel) consumeDirectReplies(m *wire.BasicConsume) (*exception, error
 	case ch.state() != channelOpen:
 		return nil, nil
 	}
-	ch.replyConsumer = replyConsumer{consumerTag(m.ConsumerTag), c.server.broker.OpenReplyAddress(ch)}
+	ch.replyConsumer = replyConsumer{tag: consumerTag(m.ConsumerTag), address: c.server.broker.OpenReplyAddress(ch)}
+	ch.replyConsumer.ctx, ch.replyConsumer.cancel = context.WithCancel(c.ctx)
 	if !m.NoWait {
 		ch.sendReplyLocked(&wire.BasicConsumeOk{ConsumerTag: ch.replyConsumer.tag})
 	}
@@ -81,6 +86,7 @@ func (ch *channel) cancelDirectReplies(m *wire.BasicCancel) error {
 func (ch *channel) closeReplyAddress() {
 	if ch.replyConsumer.address != "" {
 		ch.conn.server.broker.CloseReplyAddress(ch.replyConsumer.address)
+		ch.replyConsumer.cancel()
 		ch.replyConsumer = replyConsumer{}
 	}
 }

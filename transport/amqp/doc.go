@@ -26,8 +26,9 @@
 //
 // A Server has one accept goroutine per listener. Each connection has a reader goroutine, which
 // owns the session and submits commands, and a writer goroutine. Each active stream consumer has a
-// goroutine too. Server.Close waits for all of them. Effects arrive on the broker's apply
-// goroutine, which encodes them directly into the connection's output buffer.
+// goroutine too, as does each request for a job's status (question.go). Server.Close waits for all
+// of them. Effects arrive on the broker's apply goroutine, which encodes them directly into the
+// connection's output buffer.
 //
 //	socket ──▶ reader ──Submit──▶ log ··· apply ──Effect──▶ output buffer ──▶ writer ──▶ socket
 //	             ▲                                               │              │

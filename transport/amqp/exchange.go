@@ -9,7 +9,7 @@ import (
 )
 
 func (ch *channel) declareExchange(m *wire.ExchangeDeclare) (*exception, error) {
-	if ch.conn.isPseudoExchange(m.Exchange) {
+	if ch.conn.isPseudoExchange(m.Exchange) || isQuestionExchange([]byte(m.Exchange)) {
 		return nil, ch.declarePseudoExchange(m.NoWait)
 	}
 	cmd := command.DeclareExchange{

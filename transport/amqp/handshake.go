@@ -55,6 +55,14 @@ const capabilityRunLater = "triagemq.run_later"
 // capabilityKeys.
 const capabilityBatches = "triagemq.batches"
 
+// capabilityJobKeys and capabilityCheckpoints tell clients that the server never ignores the
+// headers of idempotent, unique and debounced jobs, or of checkpoints. They are announced at every
+// feature level, for the same reason as capabilityKeys.
+const (
+	capabilityJobKeys     = "triagemq.job_keys"
+	capabilityCheckpoints = "triagemq.checkpoints"
+)
+
 // handshake performs the opening handshake. It runs on the reader goroutine and writes to the
 // socket directly, because the writer has not started yet.
 //
@@ -186,7 +194,10 @@ func (c *connection) readProtocolHeader() error {
 }
 
 func (c *connection) serverProperties() content.Table {
-	names := slices.Concat(capabilities, []string{capabilityKeys, capabilityRunLater, capabilityBatches})
+	names := slices.Concat(capabilities, []string{
+		capabilityKeys, capabilityRunLater, capabilityBatches, capabilityJobKeys, capabilityCheckpoints,
+		statusExchange, nodesExchange,
+	})
 	level := c.server.broker.FeatureLevel()
 	if level >= feature.LevelExactlyOnce {
 		names = slices.Concat(names, levelTwoCapabilities)
@@ -329,18 +340,23 @@ func (c *connection) knownHosts(first string) string {
 	if !c.client.knownHosts {
 		return first
 	}
-	addrs := c.server.broker.AMQPAddrs()
-	if _, secured := c.socket.(*tls.Conn); secured {
-		addrs = c.server.broker.AMQPSAddrs()
-	}
 	const shortMax = 255
 	list := first
-	for _, addr := range addrs {
+	for _, addr := range c.nodeAddrs() {
 		if next := strings.TrimPrefix(list+","+addr, ","); len(next) <= shortMax {
 			list = next
 		}
 	}
 	return list
+}
+
+// nodeAddrs returns the addresses of the nodes that the client can reach in the same way as this
+// one, with or without TLS.
+func (c *connection) nodeAddrs() []string {
+	if _, secured := c.socket.(*tls.Conn); secured {
+		return c.server.broker.AMQPSAddrs()
+	}
+	return c.server.broker.AMQPAddrs()
 }
 
 func openException(err error) error {

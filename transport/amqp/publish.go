@@ -26,6 +26,7 @@ type partialPublish struct {
 	reservedBytes  int          // reserved in the server's bodyBudget
 	reply          *directReply // set if buf holds a direct reply instead of a command
 	pseudo         pseudoPublish
+	question       *question // set if the exchange is one that answers questions
 	// exchange and key are copied from the method frame, because the header may arrive in a later
 	// read. Their memory is reused.
 	exchange []byte
@@ -87,7 +88,7 @@ func (ch *channel) handlePublish(arguments []byte) *exception {
 	pub.exchange = append(pub.exchange[:0], m.Exchange...)
 	pub.key = append(pub.key[:0], m.RoutingKey...)
 	pub.command = command.Publish{Ref: ch.ref, Exchange: pub.exchange, RoutingKey: pub.key, Mandatory: m.Mandatory}
-	pub.pseudo.kind = pseudoKind(pub.exchange)
+	pub.pseudo.kind, pub.question = pseudoKind(pub.exchange), nil
 	pub.nextFrame = expectHeader
 	return nil
 }
@@ -114,6 +115,9 @@ func (ch *channel) handleHeader(payload []byte) (*exception, error) {
 	}
 	if pub.pseudo.kind != 0 {
 		return ch.beginPseudoPublish(&header)
+	}
+	if isQuestionExchange(pub.exchange) {
+		return ch.beginQuestion(&header), nil
 	}
 	if exc := ch.checkHeader(&header); exc != nil {
 		return exc, nil
@@ -276,6 +280,10 @@ func (ch *channel) handleBody(payload []byte) (*exception, error) {
 	}
 	if pub.pseudo.kind != 0 {
 		return nil, ch.continuePseudoPublish(payload)
+	}
+	if pub.question != nil {
+		ch.continueQuestion()
+		return nil, nil
 	}
 	if c.partialBytes+len(payload) > c.config.PartialBytesMax {
 		return partialBytesException(c, wire.IDBasicPublish), nil

@@ -28,6 +28,7 @@ type Server struct {
 	metrics    metrics
 	bodyBudget bodyBudget
 	txBytes    atomic.Int64 // bytes in the uncommitted transactions of all connections
+	questions  atomic.Int32 // the unanswered questions of all connections
 
 	streamLimits *cursor.Limits
 

@@ -26,6 +26,7 @@ const (
 	clusterBody              // a small JSON object that is declared as application/json
 	paramsBody               // a small JSON object whose fields are parameters of the route
 	messageBody              // a JSON object with a message's payload
+	jobsBody                 // a job or an array of jobs, whose arguments are not decoded
 	textBody                 // any bytes, which are not decoded
 	definitionsBody          // a JSON object that the importer decodes one entry at a time
 )
@@ -41,7 +42,7 @@ func (b bodyRule) bytesMax(cfg *Config) int {
 	switch b {
 	case objectBody, scheduleBody, textBody:
 		return min(objectBodyBytesMax, cfg.BodyBytesMax)
-	case messageBody, definitionsBody:
+	case messageBody, jobsBody, definitionsBody:
 		return min(largeBodyBytesMax, cfg.BodyBytesMax)
 	}
 	return smallBodyBytesMax
@@ -65,6 +66,8 @@ func (r *request) readBody() (err error) {
 	case rule == textBody:
 		r.rawBody = b
 		return nil
+	case rule == jobsBody:
+		return r.readJobs(b)
 	case rule == definitionsBody:
 		return r.readDefinitions(b)
 	case rule == noBody && json.Valid(b) && !bytes.HasPrefix(bytes.TrimSpace(b), []byte("{")):
@@ -144,5 +147,9 @@ func (r *request) tooLarge(bytesMax int) error {
 	if r.route.body == scheduleBody {
 		return badRequest(fmt.Sprintf("payload_too_large: %s, and the whole request at most %d bytes", r.schedulePayloadRule(), bytesMax))
 	}
-	return badRequest(fmt.Sprintf("payload_too_large: the body of this request may have at most %d bytes", bytesMax))
+	reason := fmt.Sprintf("the body of this request may have at most %d bytes", bytesMax)
+	if r.route.body == jobsBody {
+		return payloadTooLarge(reason)
+	}
+	return badRequest("payload_too_large: " + reason) // as in RabbitMQ
 }

@@ -64,6 +64,10 @@ func conflict(reason string) *apiError {
 	return &apiError{status: nethttp.StatusConflict, code: "conflict", reason: reason}
 }
 
+func payloadTooLarge(reason string) *apiError {
+	return &apiError{status: nethttp.StatusRequestEntityTooLarge, code: "payload_too_large", reason: reason}
+}
+
 func unavailable(reason string) *apiError {
 	return &apiError{status: nethttp.StatusServiceUnavailable, code: "unavailable", reason: reason}
 }

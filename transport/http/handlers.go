@@ -38,6 +38,7 @@ type Broker interface {
 	streamBackend
 	groupBackend
 	jobBackend
+	enqueueBackend
 	batchBackend
 	definitionBackend
 	signInBackend
@@ -80,6 +81,7 @@ type handlers struct {
 	streams     *streamHandlers
 	groups      *groupHandlers
 	jobs        *jobHandlers
+	enqueue     *enqueueHandlers
 	batches     *batchHandlers
 	definitions *definitionHandlers
 	signIn      *signInHandlers
@@ -115,6 +117,7 @@ func newHandlers(b Broker) *handlers {
 	h.streams = &streamHandlers{broker: b, scanTime: streamScanTime, scanBytes: streamScanBytes}
 	h.groups = &groupHandlers{broker: b, streams: h.streams}
 	h.jobs = &jobHandlers{broker: b}
+	h.enqueue = &enqueueHandlers{broker: b}
 	h.batches = &batchHandlers{broker: b}
 	h.definitions = &definitionHandlers{
 		broker: b, overview: h.overview, parameters: h.parameters, users: h.users, vhosts: h.vhosts,

@@ -126,6 +126,7 @@ func TestEveryWayToAddMessagesWaitsForAlarms(t *testing.T) {
 		s.runSteps(t, []step{
 			{"POST", "exchanges/%2F/amq.default/publish", publishBody("q", "{}", "m", "string"), 503, "alarm"},
 			{"POST", "queues/%2F/q/messages/" + s.firstID(t, "q") + "/replay?to=q", `{"payload":"edited"}`, 503, "alarm"},
+			enqueueStep("q", "", 503, `"error":"alarm","reason":"the job was not stored`),
 			{"POST", "streams/%2F/events/copy", `{"to":"q","offset":0}`, 503, "alarm"},
 			{"POST", "schedules/%2F/s/actions", `{"action":"run"}`, 503, "alarm"},
 			{"POST", "queues/%2F/q/messages/move?to=q&set_header=a%3D1&background=true", "", 503, "alarm"},

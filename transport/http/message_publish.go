@@ -117,6 +117,7 @@ func (r *request) parsePublish(exchange string, body fields) (*command.Publish, 
 	if err != nil {
 		return nil, err
 	}
+	traceContextOf(r.http.Header).addTo(&p)
 	properties, err := r.encodeProperties(&p, len(payload))
 	if err != nil {
 		return nil, err

@@ -123,7 +123,7 @@ func TestSchemaHasTheKeysThatRequestsAccept(t *testing.T) {
 	schemas := suiteValidator().whole.Components.Schemas
 	for name, keys := range map[string][]string{
 		"ScheduleUpdate": scheduleKeys, "FeedUpdate": feedKeys, "TopicUpdate": topicKeys,
-		"JobRecordsUpdate": jobKeepingKeys, "SignOnAnswer": answerFields,
+		"JobRecordsUpdate": jobKeepingKeys, "SignOnAnswer": answerFields, "NewJob": newJobFields,
 	} {
 		properties := schemas[name].Value.Properties
 		if len(properties) != len(keys) || slices.ContainsFunc(keys, func(key string) bool { return properties[key] == nil }) {

@@ -28,6 +28,7 @@ type request struct {
 	exchange *httpport.Exchange
 
 	identity broker.Identity
+	trusted  bool // The connection counts among those of applications; see httpport.Conn.Trust.
 	// accessibleVHosts caches the virtual hosts in which the user has permissions. It is nil until
 	// it is needed.
 	accessibleVHosts map[string]bool
@@ -43,6 +44,7 @@ type request struct {
 type requestBody struct {
 	fields      fields
 	definitions *definitionsDoc
+	enqueue     enqueueRequest
 	rawBody     []byte
 }
 

@@ -39,6 +39,8 @@ type route struct {
 	inactiveAllowed bool
 	// forClients marks a request that publishes or consumes messages.
 	forClients bool
+	// forApplications marks a route of application.go.
+	forApplications bool
 	// leaderless keeps the request from waiting for a leader.
 	leaderless bool
 }

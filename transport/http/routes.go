@@ -213,6 +213,7 @@ func (h *handlers) routes() []route {
 
 		get("jobs", requireManagement, h.jobs.findJobs).withOnlyParams(jobIDParam).inPool(searchPool),
 		get("jobs/{vhost}", requireVHostAccess, h.jobs.findJobs).withOnlyParams(jobIDParam).inPool(searchPool),
+		applicationRoute("POST", "jobs/{vhost}", h.enqueue.enqueueJobs).withBody(jobsBody),
 		get("jobs/{vhost}/queued", requireVHostAccess, h.jobs.listQueued).
 			withOnlyParams(jobStateParam, jobQueueParam, jobTypeParam, jobLimitParam).inPool(searchPool),
 		change("POST", "jobs/{vhost}/cancel", requireVHostAccess, h.jobs.cancelJobs, "cancel job {id}").

@@ -102,7 +102,7 @@ func (w *routeWalk) try(rt *route, user, query string, body io.Reader) (ran bool
 // log.
 var unauditedRoutes = []string{
 	"POST session", "DELETE session", "POST exchanges/{vhost}/{exchange}/publish", "POST queues/{vhost}/{queue}/get", "POST /debug/pprof/symbol",
-	"POST exchanges/{vhost}/{exchange}/sns-publish", "POST jobs/{vhost}/progress",
+	"POST exchanges/{vhost}/{exchange}/sns-publish", "POST jobs/{vhost}/progress", "POST jobs/{vhost}",
 	"POST sign-on", "POST sign-on/finish",
 	"POST definitions-check", "POST definitions-check/{vhost}",
 }
@@ -117,12 +117,16 @@ func (w *routeWalk) lastAuditEntry() (last fsm.ActView) {
 	return last
 }
 
-// wantRejected checks that an administrator's request gets status 400 with the given reason, and
+// wantRejected checks that an administrator's request is rejected with the given reason, and
 // that the handler does not run.
 func (w *routeWalk) wantRejected(rt *route, query string, body io.Reader, reason string) {
 	w.t.Helper()
-	if ran, reply := w.try(rt, "admin", query, body); ran || reply.Code != 400 || !strings.Contains(reply.Body.String(), reason) {
-		w.t.Errorf("%s %s?%s = %d %s (handler ran: %t), want 400 with %q", rt.method, rt.path, excerpt(query), reply.Code, reply.Body, ran, reason)
+	status := nethttp.StatusBadRequest
+	if rt.body == jobsBody && reason == "payload_too_large" {
+		status = nethttp.StatusRequestEntityTooLarge
+	}
+	if ran, reply := w.try(rt, "admin", query, body); ran || reply.Code != status || !strings.Contains(reply.Body.String(), reason) {
+		w.t.Errorf("%s %s?%s = %d %s (handler ran: %t), want %d with %q", rt.method, rt.path, excerpt(query), reply.Code, reply.Body, ran, status, reason)
 	}
 }
 
@@ -141,8 +145,14 @@ func TestRouteRoles(t *testing.T) {
 			ran, reply := w.try(rt, user, "", nil)
 			if ran {
 				admitted = append(admitted, cmp.Or(user, "anonymous"))
-			} else if reply.Code != 401 {
-				t.Errorf("%s %s as %q = %d %s, want the handler to run or status 401", rt.method, rt.path, user, reply.Code, reply.Body)
+				continue
+			}
+			want := nethttp.StatusUnauthorized
+			if rt.forApplications && user != "" {
+				want = nethttp.StatusForbidden
+			}
+			if reply.Code != want {
+				t.Errorf("%s %s as %q = %d %s, want the handler to run or status %d", rt.method, rt.path, user, reply.Code, reply.Body, want)
 			}
 		}
 		if !slices.ContainsFunc(nextRoutes(), func(next route) bool { return next.path == rt.path }) {

@@ -20,6 +20,9 @@ func (s *Server) serve(w nethttp.ResponseWriter, hr *nethttp.Request, rt *route,
 	r := &request{server: s, http: hr, route: rt, pathArgs: args, query: hr.URL.RawQuery, exchange: s.port.Begin(w, hr)}
 	defer r.exchange.Memory.Close()
 	reply, err := r.process()
+	if r.trusted {
+		w.Header().Del("Connection") // dispatch has set it if few connections may use keep-alive.
+	}
 	if err != nil {
 		r.fail(w, toAPIError(err))
 		return
@@ -64,6 +67,9 @@ func (r *request) authenticate() error {
 			status: nethttp.StatusForbidden, code: "cross_origin",
 			reason: "the request comes from another website; if there is a proxy in front of this node, it must pass on the Host header",
 		}
+	}
+	if r.route.forApplications {
+		return r.loginApplication()
 	}
 	local := r.route.login == loginIfNotLocal && fromLoopback(r.http.RemoteAddr)
 	if r.route.login == noLogin || local && r.http.Header.Get("Authorization") == "" {

@@ -61,7 +61,7 @@ func New(cfg Config, b Broker) *Server {
 			s.mux.HandleFunc(rt.method+" "+rt.path, func(w nethttp.ResponseWriter, r *nethttp.Request) { s.serve(w, r, rt, nil) })
 		}
 	}
-	s.port = httpport.New(nethttp.HandlerFunc(s.dispatch), httpport.LimitsFor(cfg.BodyBytesMax), log)
+	s.port = httpport.New(nethttp.HandlerFunc(s.dispatch), portLimits(&cfg), log)
 	return s
 }
 

@@ -263,15 +263,15 @@ func (c *Conn) SetState(state State) (before State) {
 
 // MayKeepAlive reports whether the connection can stay open after its request. Only an eighth of
 // the connections can, because net/http buffers the header of a pipelined request before it can be
-// counted against AnonymousBytesMax.
+// counted against AnonymousBytesMax. Trusted connections have a limit of their own.
 func (c *Conn) MayKeepAlive() bool {
 	may := true
 	c.update(func() {
-		if s := c.set; !c.keptAlive && s.conns[c] && s.keptAlive < s.countMax/8 {
+		if s := c.set; !c.keptAlive && !c.trusted && s.conns[c] && s.keptAlive < s.countMax/8 {
 			c.keptAlive = true
 			s.keptAlive++
 		}
-		may = c.keptAlive
+		may = c.keptAlive || c.trusted
 	})
 	return may
 }
@@ -290,6 +290,10 @@ func (c *Conn) Trust() bool {
 			}
 			if c.trusted = s.trusted < s.trustedMax; c.trusted {
 				s.trusted++
+			}
+			if c.trusted && c.keptAlive {
+				c.keptAlive = false
+				s.keptAlive--
 			}
 		}
 		trusted = c.trusted

@@ -17,6 +17,8 @@ type Error struct {
 	// The site to use instead. On a fenced node, it is empty until the node has heard of a
 	// promotion.
 	ActiveSite string `json:"active_site,omitempty"`
+	// The outcome of each job, if an array of jobs has passed the checks and some have then failed.
+	Jobs []EnqueuedJob `json:"jobs,omitempty"`
 	// The jobs that a cancellation canceled before it failed.
 	Canceled int `json:"canceled,omitempty"`
 	// The members of a batch that a replay moved before it failed.

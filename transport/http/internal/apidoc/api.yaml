@@ -23,6 +23,7 @@ roles:
   requireSelfOrMonitor: monitoring, or management for your own user
   requireKeyCreator: administrator, or management for your own stored user in your virtual hosts
   requireVHostVisible: monitoring, or management with permissions in the virtual host
+  requireVHostPermissions: any user with permissions in the virtual host, even without a tag
   requireVHostAccess: management with permissions in the virtual host
 
 statuses:

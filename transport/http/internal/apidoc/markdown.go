@@ -100,6 +100,9 @@ func (p *page) facts(e *entry) (facts []string) {
 	case names != nil:
 		facts = append(facts, "Parameters: "+strings.Join(names, ", ")+".")
 	}
+	for _, name := range sortedKeys(e.Headers) {
+		facts = append(facts, "Header `"+name+"`: "+e.Headers[name])
+	}
 	if e.Body != "" {
 		facts = append(facts, "Body: "+p.typeText(p.types.parse(e.Body))+".")
 	}

@@ -107,6 +107,11 @@ func parameterObjects(e *entry, o *operation) (params []object) {
 		}
 		params = append(params, out.with("description", p.description).with("schema", parameterSchema(&p.Param)))
 	}
+	for _, name := range sortedKeys(e.Headers) {
+		params = append(params, object{
+			{"name", name}, {"in", "header"}, {"description", e.Headers[name]}, {"schema", object{{"type", "string"}}},
+		})
+	}
 	return params
 }
 

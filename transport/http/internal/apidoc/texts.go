@@ -48,6 +48,7 @@ type entry struct {
 	Errors     map[int]string // in addition to those that follow from the route
 	Required   []string       // query parameters
 	Parameters map[string]string
+	Headers    map[string]string // of the request
 
 	operations []operation
 }

@@ -1,13 +1,33 @@
 title: Jobs
 description: >-
-  These routes find jobs and read their records. They cover only the queues that you may read.
-  Without a virtual host in the path, they cover every virtual host in which you have permissions.
+  These routes enqueue jobs, find them and read their records. A search covers only the queues that you may read.
+  Without a virtual host in the path, it covers every virtual host in which you have permissions.
   See docs/jobs/find.md.
 parameters:
   queue: Selects the jobs of one queue.
   type: Selects the jobs of one type.
   "{record}": The `record` of a finished job.
 operations:
+  - summary: Enqueue jobs
+    routes:
+      - POST jobs/{vhost} enqueueJobs
+    body: NewJob|[]NewJob
+    headers:
+      Idempotency-Key: Makes a repetition of the request harmless. It has 1 to 255 bytes.
+    responses: {200: "EnqueuedJob|[]EnqueuedJob", 201: "EnqueuedJob|[]EnqueuedJob"}
+    errors:
+      403: The user may not publish to the queue, or another website has sent the request.
+      404: The queue does not exist.
+      413: The request or a job is too large.
+      422: The idempotency key has been used for another job.
+      429: A queue is full, a quota is reached, or too many logins have failed.
+      503: The job was not stored, unless the error is `outcome_unknown`.
+    description: >-
+      Stores a job, or an array of up to 1,000 jobs. It needs the write permission on each queue or
+      on `amq.default`. The status is 200 if every job is a duplicate. If an array fails in part,
+      the error has the field `jobs`. The request's `traceparent`, `tracestate` and `baggage` become
+      headers of its jobs. See docs/jobs/enqueue.md.
+
   - summary: Find a job by its ID
     routes:
       - GET jobs findJobs

@@ -19,7 +19,7 @@ import (
 func applicationRoute(method, path string, h handler) route {
 	return route{
 		method: method, path: path, role: requireVHostPermissions, handle: h, strict: true, unaudited: true,
-		forClients: true, forApplications: true, pool: messagePool,
+		forClients: true, forApplications: true,
 	}
 }
 
@@ -39,7 +39,7 @@ func requireVHostPermissions(r *request) error {
 }
 
 func forbidden(reason string) *apiError {
-	return &apiError{status: nethttp.StatusForbidden, code: "not_authorized", reason: reason}
+	return &apiError{status: nethttp.StatusForbidden, code: "not_authorised", reason: reason}
 }
 
 // loginApplication sets r.identity. It catches up with the log only after a refusal, because

@@ -16,6 +16,8 @@
 //	audit.go     records a change, runs its handler and records the outcome
 //	response.go  encodes and sends the result
 //
+// The routes that applications call need no tag, and have limits of their own (application.go).
+//
 // Each resource has a file with a type for its handlers, such as userHandlers in users.go, and a
 // small interface with the broker methods that they need, such as userBackend. handlers.go connects
 // them. Helpers that every handler can use are methods of request.
@@ -24,6 +26,6 @@
 //
 // The export, import and check of definitions follow the table of sections in section.go.
 //
-// The only goroutines are those of net/http. Close waits for them.
+// The only goroutines are those of net/http, and those that a handler joins. Close waits for them.
 // Start reading at routes.go. docs/reference/http-api.md describes the API and its limits.
 package http

@@ -275,7 +275,7 @@ func TestEnqueuePermissions(t *testing.T) {
 	s.declareQueue(t, "secret", "")
 	s.createUser(t, "ann", "", "^q$", "")
 	s.createUser(t, "bob", "", "^amq.default$", "")
-	const refusal = `{"error":"not_authorized","reason":"user 'ann' may not publish to queue '%s' in vhost '/';`
+	const refusal = `{"error":"not_authorised","reason":"user 'ann' may not publish to queue '%s' in vhost '/';`
 	s.runStepsAs(t, "ann",
 		enqueueStep("q", "", 201, ""),
 		enqueueStep("secret", "", 403, fmt.Sprintf(refusal, "secret")),
@@ -441,7 +441,7 @@ func TestEnqueueTellsUnknownFromNotStored(t *testing.T) {
 		context.DeadlineExceeded: enqueueStep("failing", "", 503, `"unavailable","reason":"the job was not stored`),
 		fmt.Errorf("%w: %w", broker.ErrOutcomeUnknown, context.DeadlineExceeded): enqueueStep("failing", "", 503, `"outcome_unknown"`),
 		&broker.Refusal{Code: fsm.NotFound}:                                      enqueueStep("failing", "", 404, "queue_not_found"),
-		&broker.Refusal{Code: fsm.AccessRefused}:                                 enqueueStep("failing", "", 403, "not_authorized"),
+		&broker.Refusal{Code: fsm.AccessRefused}:                                 enqueueStep("failing", "", 403, "not_authorised"),
 	} {
 		b.sendErr = err
 		s.runSteps(t, []step{want})

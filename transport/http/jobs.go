@@ -93,7 +93,7 @@ func (h *jobHandlers) findJobs(r *request) (response, error) {
 			search.Complete = false
 			continue
 		}
-		addJobResult(&search, vhost, h.broker.JobFinder().Find(ctx, r.principal(vhost), id))
+		addJobResult(&search, vhost, h.broker.JobFinder().FindInQueue(ctx, r.principal(vhost), jobQueueParam.get(r), id))
 	}
 	r.addSkippedVHosts(&search)
 	search.Losses = h.lossesOfJob(r, vhosts, id)

@@ -13,6 +13,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/jobs"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
@@ -82,6 +83,7 @@ func TestSchemaMirrorsTheBroker(t *testing.T) {
 		{schema.StandbyStatus{}, broker.StandbyStatus{}},
 		{schema.ErasureStatus{}, broker.ErasureStatus{}},
 		{schema.Promotion{}, promotionJSON{}},
+		{schema.JobStatus{}, jobs.Status{}},
 		{schema.Reach{}, replicated.Reach{}},
 	} {
 		described, encoded := jsonFields(reflect.TypeOf(pair[0]), ""), jsonFields(reflect.TypeOf(pair[1]), "")

@@ -22,6 +22,7 @@ const (
 	streamPool                  // scans of streams, which read from disk
 	scrapePool                  // the metrics summary, which needs no login
 	signOnPool                  // requests that wait for an identity provider
+	waitPool                    // requests that wait for the end of a job
 
 	poolKinds = iota
 )
@@ -30,7 +31,7 @@ const (
 func newPools(cfg *Config) (pools [poolKinds]*pool) {
 	for kind, size := range [poolKinds]int{
 		lookupPool: 64, searchPool: 8, changePool: 32, messagePool: 128, streamPool: 3, scrapePool: 1,
-		signOnPool: 16, reportPool: min(max(cfg.BodyBytesMax/(16<<20), 2), 8),
+		signOnPool: 16, reportPool: min(max(cfg.BodyBytesMax/(16<<20), 2), 8), waitPool: waitingRequestsMax(cfg),
 	} {
 		pools[kind] = &pool{slots: make(chan struct{}, size), users: map[string]*userShare{}}
 	}

@@ -144,6 +144,9 @@ func (rt *route) poolFor(r *request) poolKind {
 	if rt.searchParam != nil && rt.searchParam.get(r) {
 		return searchPool
 	}
+	if jobWaitParam.get(r) > 0 {
+		return waitPool
+	}
 	return rt.pool
 }
 

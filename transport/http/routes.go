@@ -211,9 +211,12 @@ func (h *handlers) routes() []route {
 		get("dead-letters/{vhost}", requireVHostAccess, h.messages.listDeadLetters).
 			withOnlyParams(filterParam, queueParam).inPool(searchPool),
 
-		get("jobs", requireManagement, h.jobs.findJobs).withOnlyParams(jobIDParam).inPool(searchPool),
-		get("jobs/{vhost}", requireVHostAccess, h.jobs.findJobs).withOnlyParams(jobIDParam).inPool(searchPool),
-		applicationRoute("POST", "jobs/{vhost}", h.enqueue.enqueueJobs).withBody(jobsBody),
+		get("jobs", requireManagement, h.jobs.findJobs).withOnlyParams(jobIDParam, jobQueueParam).inPool(searchPool),
+		get("jobs/{vhost}", requireVHostAccess, h.jobs.findJobs).
+			withOnlyParams(jobIDParam, jobQueueParam).inPool(searchPool),
+		applicationRoute("POST", "jobs/{vhost}", h.enqueue.enqueueJobs).withBody(jobsBody).inPool(messagePool),
+		applicationRoute("GET", "jobs/{vhost}/status", h.jobs.getStatus).
+			withOnlyParams(jobQueueParam, jobIDParam, jobWaitParam),
 		get("jobs/{vhost}/queued", requireVHostAccess, h.jobs.listQueued).
 			withOnlyParams(jobStateParam, jobQueueParam, jobTypeParam, jobLimitParam).inPool(searchPool),
 		change("POST", "jobs/{vhost}/cancel", requireVHostAccess, h.jobs.cancelJobs, "cancel job {id}").

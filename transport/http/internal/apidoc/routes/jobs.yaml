@@ -28,6 +28,22 @@ operations:
       the error has the field `jobs`. The request's `traceparent`, `tracestate` and `baggage` become
       headers of its jobs. See docs/jobs/enqueue.md.
 
+  - summary: Get the status of a job
+    routes:
+      - GET jobs/{vhost}/status getJobStatus
+    responses: {200: JobStatus}
+    errors:
+      403: The user may not read the queue.
+      404: The queue or the job does not exist.
+    required: [queue, id]
+    parameters:
+      queue: The job's queue.
+      id: The job's ID.
+      wait: How long to wait for the job's end, such as `10s`. The maximum is `60s`.
+    description: >-
+      Returns the state, progress, error and result of one job. It needs the read permission on the
+      queue. If the wait ends first, the response has the job's current state.
+
   - summary: Find a job by its ID
     routes:
       - GET jobs findJobs

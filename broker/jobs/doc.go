@@ -10,6 +10,7 @@
 //	finished.go  the newest finished jobs, and the events in order
 //	status.go    the status of one job by its queue and ID, and the wait for its end (waiters.go)
 //	locator.go   the indexes (slot_table.go) by which that finds a job in a queue
+//	event_table.go  the index by which it finds the job's events
 //
 // # Goroutines and locks
 //
@@ -19,6 +20,6 @@
 // The index is node-local and lives only in memory. It only saves time, because a search reads
 // every range that the index does not cover.
 //
-// Finder.RunStatus wakes the requests that wait for jobs, and maintains the locator. The mutex of a
-// virtual host's indexes is taken before the state's lock, and both are held for one short step.
+// Finder.RunStatus wakes the requests that wait for jobs, and maintains the indexes for Status.
+// vhostIndex.mu is taken before the state's lock, and both are held for one short step.
 package jobs

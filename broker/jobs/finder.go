@@ -29,12 +29,13 @@ type Finder struct {
 	node    Node
 	index   *index
 	locator *locator
+	tables  *eventTables
 	waiters *waiterTable
 }
 
 // NewFinder returns a Finder with an empty index. It starts nothing.
 func NewFinder(node Node) *Finder {
-	return &Finder{node: node, index: newIndex(), locator: newLocator(node), waiters: newWaiterTable()}
+	return &Finder{node: node, index: newIndex(), locator: newLocator(node), tables: newEventTables(), waiters: newWaiterTable()}
 }
 
 // Scope limits a search to the queues of a virtual host that a principal may read.
@@ -75,6 +76,7 @@ type search struct {
 	series    uint64          // the RecordID.Stream of the records
 	readable  map[string]bool // caches mayRead
 	gaps      gapSet
+	texts     textBudget
 }
 
 func (f *Finder) newSearch(ctx context.Context, scope Scope) *search {
@@ -98,7 +100,7 @@ func (f *Finder) Find(ctx context.Context, scope Scope, id string) Result {
 
 // FindInQueue is like Find, but searches only one queue and its records, unless queue is empty.
 func (f *Finder) FindInQueue(ctx context.Context, scope Scope, queue, id string) Result {
-	s, t := f.newSearch(ctx, scope), newTarget(id)
+	s, t := f.newSearch(ctx, scope), newTargetWithTrace(id)
 	s.queue = queue
 	var events []Event
 	var live []*Job
@@ -193,6 +195,7 @@ func (s *search) spansWith(keys []key, from uint64) []span {
 // collect copies the visible events that match. Beyond eventsMax, it keeps the newest.
 func (s *search) collect(spans []span, match func(*job.Event) bool) (events []Event) {
 	duplicatesLeft := duplicatesMax
+	s.texts = textBudget{} // The caller may have dropped the events of an earlier call.
 	for _, one := range spans {
 		found, ok := s.read(one, match)
 		found, duplicatesLeft = withNewestDuplicates(found, duplicatesLeft)
@@ -242,10 +245,10 @@ func (s *search) findBulk() (bulk []Event) {
 
 // read copies the visible events of a span that match. ok is false if the search must stop.
 func (s *search) read(one span, match func(*job.Event) bool) (events []Event, ok bool) {
-	serial := s.records.Stream.Serial
+	serial, uncut := s.records.Stream.Serial, 0
 	err := s.scan(s.ctx, serial, one, func(r *stream.Record, e *job.Event) bool {
 		if match(e) && s.isVisible(r, e) {
-			events = append(events, copyEvent(s.series, r, e))
+			events = s.texts.add(events, &uncut, copyEvent(s.series, r, e))
 		}
 		return true
 	})

@@ -22,9 +22,8 @@ const (
 	stepMessagesMax = 4096
 	stepDurationMax = time.Millisecond
 
-	locatorInterval = 2 * time.Second
-	// listIdleMax is how long an index is kept after its last lookup.
-	listIdleMax = 5 * time.Minute
+	// indexIdleMax is how long an index is kept after its last lookup.
+	indexIdleMax = 5 * time.Minute
 	// candidatesMax limits the jobs with one ID that a lookup compares.
 	candidatesMax = 100
 )
@@ -246,19 +245,6 @@ func (p *locatorStep) catchUp(x *listIndex, list fsm.JobList) (atEnd bool) {
 	return atEnd
 }
 
-func (l *locator) run(ctx context.Context) {
-	ticker := time.NewTicker(locatorInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case now := <-ticker.C:
-			l.maintain(ctx, now)
-		}
-	}
-}
-
 // maintain drops the indexes that are idle. It adds new jobs to the others, so that lookups rarely
 // have to, and removes the jobs that have left.
 func (l *locator) maintain(ctx context.Context, now time.Time) {
@@ -288,7 +274,7 @@ func (p *locatorStep) maintain(serial uint64, now time.Time) (done bool) {
 	}
 	lists := p.state.JobListsOf(x.source)
 	i := slices.IndexFunc(lists, func(list fsm.JobList) bool { return list.Serial() == serial })
-	if i < 0 || lists[i].InsertIndex() != x.insertIndex || now.Sub(x.usedAt) > listIdleMax {
+	if i < 0 || lists[i].InsertIndex() != x.insertIndex || now.Sub(x.usedAt) > indexIdleMax {
 		delete(p.index.lists, serial)
 		return true
 	}
@@ -317,9 +303,7 @@ func (p *locatorStep) sweep(x *listIndex, list fsm.JobList) (done bool) {
 	return done
 }
 
-// LocatorBytes returns the memory that the indexes of queued jobs use.
-func (f *Finder) LocatorBytes() (total int) {
-	l := f.locator
+func (l *locator) sizeBytes() (total int) {
 	l.mu.Lock()
 	vhosts := maps.Clone(l.vhosts)
 	l.mu.Unlock()

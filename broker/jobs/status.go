@@ -95,9 +95,32 @@ type query struct {
 // then fail.
 func (f *Finder) RunStatus(ctx context.Context) {
 	var wg sync.WaitGroup
-	wg.Go(func() { f.locator.run(ctx) })
+	wg.Go(func() { repeat(ctx, f.locator.maintain) })
+	wg.Go(func() { repeat(ctx, f.maintainTables) })
 	f.watchRecords(ctx)
 	wg.Wait()
+}
+
+func repeat(ctx context.Context, maintain func(context.Context, time.Time)) {
+	ticker := time.NewTicker(indexInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case now := <-ticker.C:
+			maintain(ctx, now)
+		}
+	}
+}
+
+// StatusBytes returns the memory that the indexes for Status use.
+func (f *Finder) StatusBytes() int {
+	total := f.locator.sizeBytes()
+	for _, t := range f.tables.inUse(time.Now()) {
+		total += int(t.sizeBytes.Load())
+	}
+	return total
 }
 
 // Status describes the job with an ID in a queue. The answer includes everything that was confirmed
@@ -148,7 +171,7 @@ func asStatusError(err error) *StatusError {
 // describe completes a sighting with the job's records.
 func (f *Finder) describe(ctx context.Context, q *query, seen *sighting) (Status, error) {
 	s := f.searchAt(ctx, q, seen)
-	j, events := s.join(q.id, seen.job)
+	j := s.join(q.id, seen.job)
 	if err := s.checkRead(seen); err != nil {
 		return Status{}, err
 	}
@@ -158,7 +181,7 @@ func (f *Finder) describe(ctx context.Context, q *query, seen *sighting) (Status
 	}
 	switch {
 	case j != nil:
-		status.fill(j, events)
+		status.fill(j)
 		seen.end = j.End
 	case seen.recorded:
 		return Status{}, &StatusError{StatusNoJob, s.explainMissing(q)}
@@ -199,39 +222,38 @@ func (s *search) explainMissing(q *query) string {
 	return text
 }
 
-// join returns the job that answers a request, or nil, and its events. queued is the job that the
-// locator has found, or nil.
-func (s *search) join(id string, queued *Job) (*Job, []Event) {
-	isOwn := queued != nil && queued.Queue == s.queue
+// join returns the job that answers a request, or nil. queued is the job that the locator has
+// found, or nil.
+func (s *search) join(id string, queued *Job) *Job {
 	switch {
-	case isOwn && queued.Deliveries == len(queued.Attempts): // No attempt has ended yet.
+	case queued == nil:
+		return s.latestRecorded(id)
+	case queued.Deliveries == len(queued.Attempts): // No attempt has ended yet.
 		queued.finish()
-		return queued, nil
-	case isOwn:
-		events := s.eventsOfOne(id, queued)
-		jobs, _ := assemble(events, []*Job{queued})
-		return jobs[len(jobs)-1], events
-	case queued != nil && queued.State == Scheduled:
-		queued.finish()
-		return queued, nil
+		return queued
+	case queued.Queue == s.queue:
+		jobs, _ := assemble(s.eventsOfOne(id, queued), []*Job{queued})
+		return jobs[len(jobs)-1]
 	}
-	events := s.eventsOfOne(id, nil)
-	jobs, _ := assemble(events, nil)
-	if queued != nil {
-		queued.finish()
-		if len(jobs) > 0 && jobs[len(jobs)-1].State == DeadLettered { // It waits elsewhere for its retry.
-			queued.Error = jobs[len(jobs)-1].Error
-		}
-		return queued, events
+	// It has failed and is in another queue, where its message has only the summary of the error.
+	queued.finish()
+	if j := s.latestRecorded(id); j != nil && j.State == DeadLettered {
+		queued.Error, queued.StackTrace, queued.ErrorCut = j.Error, j.StackTrace, j.ErrorCut
 	}
+	return queued
+}
+
+// latestRecorded returns the job with an ID that has the latest event, or nil.
+func (s *search) latestRecorded(id string) *Job {
+	jobs, _ := assemble(s.eventsOfOne(id, nil), nil)
 	if len(jobs) == 0 {
-		return nil, nil
+		return nil
 	}
 	j := jobs[len(jobs)-1]
 	if j.State == Unknown {
 		j.explainAbsence(s.findBulk())
 	}
-	return j, events
+	return j
 }
 
 // eventsOfOne returns the events of one job with an ID. That is queued, or if it is nil, the job
@@ -244,7 +266,7 @@ func (s *search) eventsOfOne(id string, queued *Job) (events []Event) {
 	}
 	var duplicate []Event
 	isComplete := false
-	for _, one := range s.spansWith([]key{s.index.ofID([]byte(id))}, 0) {
+	for one := range s.spansOfJob(id) {
 		found, more := s.read(one, func(e *job.Event) bool { return hasStatusID(&e.Identity, id) })
 		for _, e := range slices.Backward(found) {
 			switch {
@@ -286,15 +308,11 @@ func withoutOtherReports(events []Event, chosen *Subject) []Event {
 }
 
 // fill copies what is known about a job.
-func (status *Status) fill(j *Job, events []Event) {
-	isCut := func(text string) bool {
-		return slices.ContainsFunc(events, func(e Event) bool { return e.Flags.Has(job.TextCut) && e.Text == text })
-	}
+func (status *Status) fill(j *Job) {
 	status.Type, status.State, status.Attempt, status.Reason = j.Type, j.State, j.AttemptCount, j.Reason
 	status.Finished = j.End != nil || j.State == Dead || j.State == Unknown
-	status.Result, status.ResultCut = j.Result, isCut(j.Result)
-	summary, trace, _ := strings.Cut(j.Error, "\n")
-	status.Error, status.StackTrace, status.ErrorCut = strings.TrimSuffix(summary, "\r"), trace, isCut(j.Error)
+	status.Result, status.ResultCut = j.Result, j.ResultCut
+	status.Error, status.StackTrace, status.ErrorCut = j.Error, j.StackTrace, j.ErrorCut
 	if len(j.Attempts) > 0 {
 		status.Progress = j.Attempts[len(j.Attempts)-1].Progress
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 func (r *replica) ReadBarrier(context.Context) error { return nil }
@@ -129,4 +130,33 @@ func TestFindInQueue(t *testing.T) {
 	r.each(publishID("a"), get, reject)
 	wantJobs(t, r.FindInQueue(t.Context(), asAdmin, "q", "a"), "q dead_lettered 1 no such user")
 	wantJobs(t, r.FindInQueue(t.Context(), asAdmin, "dlq", "a"), "dlq dead 1 no such user")
+}
+
+func TestDuplicateDoesNotHideItsOriginal(t *testing.T) {
+	r := newReplica(t)
+	r.applyItems(command.AppendFeatureLevel(nil, feature.Level6))
+	arguments := content.Table{{Name: "x-message-deduplication", Value: true}, {Name: "x-cache-ttl", Value: int32(60_000)}}
+	same := content.Field{Name: "x-deduplication-header", Value: "same"}
+	r.each(&command.DeleteQueue{Ref: channel, Name: "q"},
+		&command.DeclareQueue{Ref: channel, Name: "q", Durable: true, Arguments: arguments.Append(nil)},
+		publishLater("", "q", "a", same), get, ack, publishLater("", "q", "a", same), publishLater("", "q", "b", same))
+	r.wantStatus(Status{State: Succeeded, Finished: true, Attempt: 1})
+	if got := r.status("b"); got.State != Duplicate || !got.Finished {
+		t.Errorf("status = %+v, want a duplicate", got)
+	}
+}
+
+func TestStatusReadsOnlyTheRecordsThatItNeeds(t *testing.T) {
+	r := newReplica(t)
+	r.runMany(0, blockEventsMax+100) // They have no index, so a search would read them all.
+	r.each(publishID("a"), get)
+	r.wantStatus(Status{State: Unacked, Attempt: 1})
+	if r.reads != 0 {
+		t.Errorf("a first attempt took %d reads", r.reads)
+	}
+	r.each(ack, reportByID("a", "late", false))
+	r.wantStatus(Status{State: Succeeded, Finished: true, Attempt: 1, Result: "late"})
+	if r.reads != 1 {
+		t.Errorf("a job that has just ended took %d reads", r.reads)
+	}
 }

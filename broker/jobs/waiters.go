@@ -34,6 +34,7 @@ const (
 // waiterTable holds the requests that wait for their jobs.
 type waiterTable struct {
 	max, perVHostMax int
+	recheckAfter     time.Duration
 	joined           chan struct{} // signals that the table is no longer empty; capacity 1
 	stopped          chan struct{} // closed when the node stops
 
@@ -57,7 +58,7 @@ type waiter struct {
 
 func newWaiterTable() *waiterTable {
 	return &waiterTable{
-		max: waitersMax, perVHostMax: waitersPerVHostMax,
+		max: waitersMax, perVHostMax: waitersPerVHostMax, recheckAfter: recheckInterval,
 		joined: make(chan struct{}, 1), stopped: make(chan struct{}), vhosts: map[string]*watch{},
 	}
 }
@@ -134,7 +135,7 @@ func (f *Finder) watchRecords(ctx context.Context) {
 		t.mu.Lock()
 		vhosts := maps.Clone(t.vhosts)
 		t.mu.Unlock()
-		recheck := time.Since(recheckedAt) >= recheckInterval
+		recheck := time.Since(recheckedAt) >= t.recheckAfter
 		if recheck {
 			recheckedAt = time.Now()
 		}

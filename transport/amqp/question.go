@@ -107,8 +107,9 @@ func (ch *channel) continueQuestion() {
 		return
 	}
 	nodes := struct {
-		Nodes []string `json:"nodes"`
-	}{append([]string{}, c.nodeAddrs()...)}
+		Nodes      []string `json:"nodes"`
+		JobHeaders bool     `json:"job_headers"`
+	}{append([]string{}, c.nodeAddrs()...), !c.jobHeadersOff()}
 	ch.answer(q, to, nodesExchange, nodes)
 }
 

@@ -156,7 +156,7 @@ func TestNodesAreListedWhilePublishersAreBlocked(t *testing.T) {
 	session.mu.Unlock()
 	p.send(wire.AppendContent(frames, 1, 131072, properties.Append(nil), nil))
 	p.frames(wire.IDBasicDeliver)
-	for _, want := range []string{nodesExchange, `{"nodes":["10.0.0.1:5672","` + strings.Repeat("x", 255) + `","10.0.0.2:5672"]}`} {
+	for _, want := range []string{nodesExchange, `{"nodes":["10.0.0.1:5672","` + strings.Repeat("x", 255) + `","10.0.0.2:5672"],"job_headers":true}`} {
 		f, err := p.next()
 		if err != nil || !strings.Contains(string(f.Payload), want) {
 			t.Fatalf("frame = %q, %v, want %s", f.Payload, err, want)

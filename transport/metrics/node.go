@@ -40,8 +40,10 @@ func (e *Exporter) collectNode(s *scrape, own *broker.NodeDetails, endpoint stri
 	})
 	collectLosses(s, own.PublishesLost)
 	e.collectQuotaTotals(s, own.Leader)
-	s.gauge("triagemq_job_index_bytes", "Memory that this node's search index of job records uses.",
-		float64(e.node.JobFinder().IndexBytes()))
+	finder := e.node.JobFinder()
+	s.gauge("triagemq_job_index_bytes", "Memory that this node's indexes of jobs and job records use.",
+		float64(finder.IndexBytes()+finder.StatusBytes()))
+	s.gauge("triagemq_job_status_waiting", "Requests that are waiting on this node for the end of a job.", float64(finder.Waiting()))
 	if own.Leader {
 		e.collectClusterLimits(s)
 		e.collectSchedules(s)

@@ -40,7 +40,7 @@ var parts = []struct {
 			`dead_letters|messages_dropped|direct_replies|publishes_(refused|unroutable)`,
 			"[Guarantees](guarantees.md#how-a-message-can-leave-without-an-ack) explains each reason for which " +
 				"a message can be dropped."},
-		{"Job records", `(vhost_)?job_(records|events|index)`, ""},
+		{"Job records", `(vhost_)?job_(records|events|index|status)`, ""},
 		{"Schedules (cron) and batches", `schedules|zone_data|vhost_batches`, ""},
 		{"Streams and consumer lag", `stream`, "The label 'queue' has the name of the stream."},
 		{"Feeds", `feeds`, ""},

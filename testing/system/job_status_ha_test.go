@@ -45,7 +45,7 @@ func publishNumbered(t *testing.T, n *harness.Node, queue string, count int) {
 }
 
 // TestHAJobStatusInALargeBacklog compares the CPU time of a request on an empty node with that
-// beside a million jobs, first in another queue and then in the job's own.
+// beside a million jobs, first in another queue and then in the job's own, and then finished.
 func TestHAJobStatusInALargeBacklog(t *testing.T) {
 	const jobs, requests = 1_000_000, 5000
 	n := harness.Start(t, 1).Nodes[0]
@@ -69,7 +69,13 @@ func TestHAJobStatusInALargeBacklog(t *testing.T) {
 	beside := cost(1)
 	publishNumbered(t, n, recordedQueue, jobs)
 	among := cost(jobs)
-	t.Logf("CPU time for each request: %v on an empty node, %v beside a backlog, %v in a backlog", empty, beside, among)
+	deliveries := must(channel(t, n).Consume(recordedQueue, "", true, false, false, false, nil))(t)
+	for range jobs + 1 {
+		nextDelivery(t, deliveries)
+	}
+	finished := cost(jobs)
+	t.Logf("CPU time for each request: %v on an empty node, %v beside a backlog, %v in a backlog, %v for a finished job",
+		empty, beside, among, finished)
 	if max(beside, among) > 3*empty {
 		t.Error("a backlog makes a request more than 3 times as costly")
 	}

@@ -34,8 +34,8 @@ func getJobStatus(n *harness.Node, id, wait string) (status client.JobStatus, er
 	return status, json.Unmarshal(body, &status)
 }
 
-// publishNumbered publishes the jobs with the IDs 0 to count-1.
-func publishNumbered(t *testing.T, n *harness.Node, queue string, count int) {
+// publishJobIDs publishes the jobs with the IDs 0 to count-1.
+func publishJobIDs(t *testing.T, n *harness.Node, queue string, count int) {
 	ch := channel(t, n)
 	for i := range count - 1 {
 		check(t, ch.Publish("", queue, false, false, amqp.Publishing{MessageId: strconv.Itoa(i), Body: []byte("{}")}))
@@ -51,7 +51,7 @@ func TestHAJobStatusInALargeBacklog(t *testing.T) {
 	n := harness.Start(t, 1).Nodes[0]
 	keepJobRecords(t, n)
 	check(t, harness.Declare(n, "other", nil))
-	publishNumbered(t, n, recordedQueue, 1)
+	publishJobIDs(t, n, recordedQueue, 1)
 	// The best of three rounds leaves out snapshots, and the first request's work on the index.
 	cost := func(among int) time.Duration {
 		best := time.Hour
@@ -65,9 +65,9 @@ func TestHAJobStatusInALargeBacklog(t *testing.T) {
 		return best
 	}
 	empty := cost(1)
-	publishNumbered(t, n, "other", jobs)
+	publishJobIDs(t, n, "other", jobs)
 	beside := cost(1)
-	publishNumbered(t, n, recordedQueue, jobs)
+	publishJobIDs(t, n, recordedQueue, jobs)
 	among := cost(jobs)
 	deliveries := must(channel(t, n).Consume(recordedQueue, "", true, false, false, false, nil))(t)
 	for range jobs + 1 {
@@ -105,7 +105,7 @@ func TestHAJobStatusWaitsThroughAFailover(t *testing.T) {
 	leader := must(m.c.AwaitLeader(within(t, time.Minute)))(t)
 	follower := m.c.Others(leader)[0]
 	keepJobRecords(t, follower)
-	publishNumbered(t, follower, recordedQueue, jobs)
+	publishJobIDs(t, follower, recordedQueue, jobs)
 	app := must(client.Open(within(t, time.Minute), client.Config{Endpoints: []string{leader.URL()}}))(t)
 	defer app.Close(within(t, 5*time.Minute))
 

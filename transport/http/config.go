@@ -23,7 +23,9 @@ type Config struct {
 	Topics Topics
 	// Manual serves the paths below /docs. It may be nil.
 	Manual nethttp.Handler
-	Logger hclog.Logger
+	// TraceURL makes the links to the traces of jobs. It may be empty.
+	TraceURL TraceURL
+	Logger   hclog.Logger
 
 	// RepairMode refuses the requests that publish or consume messages.
 	RepairMode bool

@@ -93,7 +93,8 @@ func (h *jobHandlers) findJobs(r *request) (response, error) {
 			search.Complete = false
 			continue
 		}
-		addJobResult(&search, vhost, h.broker.JobFinder().FindInQueue(ctx, r.principal(vhost), jobQueueParam.get(r), id))
+		found := h.broker.JobFinder().FindInQueue(ctx, r.principal(vhost), jobQueueParam.get(r), id)
+		addFoundJobs(&search, vhost, found, r.server.cfg.TraceURL)
 	}
 	r.addSkippedVHosts(&search)
 	search.Losses = h.lossesOfJob(r, vhosts, id)

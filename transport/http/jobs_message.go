@@ -54,11 +54,11 @@ func (h *jobHandlers) getKeptMessage(r *request) (response, error) {
 		return response{}, err
 	}
 	body := newPayload(c.Body, len(c.Body), false)
-	return r.respondMessage(object{
+	return r.respondMessage(append(object{
 		{"queue", end.Queue}, {"exchange", string(c.Exchange)}, {"routing_key", string(c.RoutingKey)},
 		{"properties", propertiesJSON(c.Properties, 0)},
 		{"payload_bytes", len(c.Body)}, {"payload", body}, {"payload_encoding", body.encoding()},
-	})
+	}, keptJobFields(&end, r.server.cfg.TraceURL)...))
 }
 
 // runAgain publishes the message of a finished job to its queue, and to no other. It is an ordinary

@@ -147,7 +147,10 @@ func (r *request) messagesAt(queue fsm.ObjectName, places []browse.Place, mem *r
 // getMessage responds with one message, including its whole body.
 func (h *messageHandlers) getMessage(r *request) (response, error) {
 	var found object
-	err := h.copyMessage(r, func(nowMillis int64, m *fsm.MessageView) { found = browsedMessage(m, nowMillis, len(m.Body)) })
+	err := h.copyMessage(r, func(nowMillis int64, m *fsm.MessageView) {
+		fields := queuedJobFields(m, r.server.cfg.TraceURL)
+		found = append(browsedMessage(m, nowMillis, len(m.Body)), fields...)
+	})
 	if err != nil {
 		return response{}, err
 	}

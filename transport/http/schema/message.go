@@ -50,6 +50,7 @@ type Message struct {
 	Failures    int      `json:"failures"`    // the failed deliveries from this queue
 	Failure     string   `json:"failure"`     // its consumer's last error message, if any
 	Content
+	JobTraces
 	*KeyText
 	// Whether an edited copy that stays in the queue and the key takes the place of the message. It
 	// is present only if the queue is ordered.
@@ -123,6 +124,7 @@ type FetchedMessage struct {
 type KeptMessage struct {
 	Queue string `json:"queue"` // the job's queue
 	Content
+	JobEnd
 }
 
 // StreamMessage is a message in a stream.

@@ -183,6 +183,8 @@ var growthRules = [math.MaxUint8 + 1]growthRule{
 
 	command.KindExtendedReport:        neededToRecover,
 	command.KindExtendedReportRequest: neededToRecover,
+	command.KindLongReport:            neededToRecover, // So have checkpoints.
+	command.KindLongReportRequest:     neededToRecover,
 	command.KindCancelJobs:            neededToRecover,
 	command.KindCancelBatch:           neededToRecover,
 	command.KindRenewJobs:             neededToRecover,

@@ -40,6 +40,7 @@ type enqueueOptions struct {
 
 	expiresMillis int64         // deadline carried over from another queue, or 0
 	source        store.Message // the stored message that has the body, or 0 for a new message
+	sourceEntry   store.Entry   // the message whose attachments it inherits, or 0
 }
 
 // delayMillis returns the message's SQS delay in a queue.
@@ -166,6 +167,9 @@ func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFi
 	if l != 0 {
 		gen.messages.SetLink(e, store.Link(l))
 	}
+	if a.sourceEntry != 0 {
+		inheritAttachments(s, gen, e, a.sourceEntry)
+	}
 	if a.flags&fromDeadLetter != 0 || a.source != 0 || a.imported {
 		gen.historyIndex = s.index
 	}
@@ -187,6 +191,9 @@ func (s *State) pushToExchanges(a *arrival) {
 		id := s.nextID(a.flags)
 		e, name := x.delayed.messages.Push(m, id, place), DelayedPrefix+x.name
 		a.first.note(name, id)
+		if a.sourceEntry != 0 {
+			inheritAttachments(s, x.delayed, e, a.sourceEntry)
+		}
 		if l := countMember(s, &a.links, x.serial, name); l != 0 {
 			x.delayed.messages.SetLink(e, store.Link(l))
 		}

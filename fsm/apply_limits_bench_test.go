@@ -710,6 +710,8 @@ var longestEntries = []struct {
 	{command.KindReportRequest, "a full entry of reports by ID", (*entryTimer).reportByManyIDs},
 	{command.KindExtendedReport, "a full entry of snoozes by ID", (*entryTimer).snoozeByManyIDs},
 	{command.KindExtendedReportRequest, "a full entry of snoozes by ID", (*entryTimer).requestManySnoozes},
+	{command.KindLongReport, "a full entry of the largest checkpoints", (*entryTimer).storeManyCheckpoints},
+	{command.KindLongReportRequest, "a full entry of the longest reports by ID", (*entryTimer).requestManyLongReports},
 	{command.KindCancelJobs, "100 cancellations among 100,000 unacked jobs", (*entryTimer).cancelManyJobs},
 	{command.KindCancelBatch, "a full entry", (*entryTimer).cancelBatchRepeatedly},
 	{command.KindRenewJobs, "100 progress reports among 100,000 unacked jobs", (*entryTimer).renewManyJobs},

@@ -64,6 +64,8 @@ var commands = [math.MaxUint8 + 1]handler{
 
 	command.KindExtendedReport:        channelHandler(alwaysValid[*command.ExtendedReport], extendedReport),
 	command.KindExtendedReportRequest: requestHandler(extendedReportRequest),
+	command.KindLongReport:            channelHandler(alwaysValid[*command.LongReport], applyLongReport),
+	command.KindLongReportRequest:     requestHandler(applyLongReportRequest),
 	command.KindCancelJobs:            requestHandler(cancelJobs),
 	command.KindCancelBatch:           requestHandler(cancelBatch),
 	command.KindRenewJobs:             requestHandler(renewJobs),

@@ -117,7 +117,7 @@ func (s *State) deliver(gen *generation, e store.Entry, c *consumer) {
 	}
 	if effect := s.effectFor(ch.session); effect != nil {
 		effect.Consumer, effect.Tag = c.tag, tag
-		s.emitDelivery(ch, gen.queue, &info)
+		s.emitDelivery(ch, gen.queue, e, &info)
 	}
 	if ch.session.vhost.trace != nil {
 		s.traceDelivery(ch, gen.queue, &info)
@@ -154,7 +154,7 @@ func (s *State) assignTag(gen *generation, e store.Entry, ch *channel, consumer 
 // emitDelivery completes the pending effect as a Delivered effect and emits it. info describes the
 // message before this delivery. Only the consumer's node calls it, so only that node reads the
 // content, which may be on disk.
-func (s *State) emitDelivery(ch *channel, q *queue, info *store.Info) {
+func (s *State) emitDelivery(ch *channel, q *queue, entry store.Entry, info *store.Info) {
 	e, m := &s.effect, s.store.Unchecked(info.Message)
 	if !s.store.IsSound(info.Message) {
 		m = s.content(*info) // fetches an intact copy
@@ -164,6 +164,9 @@ func (s *State) emitDelivery(ch *channel, q *queue, info *store.Info) {
 	e.Redelivered, e.Deliveries, e.Acquired = info.Redelivered, info.Deliveries, info.Acquired
 	if s.env.Level >= feature.Level6 && !q.vhost.hasPlainHeaders(s.env.Level) {
 		e.Attempt = q.deliveryAttempt(info)
+	}
+	if q.vhost.checkpointBytes() > 0 {
+		e.Checkpoint = checkpointOf(s, q.vhost, entry)
 	}
 	e.Exchange, e.RoutingKey, e.Properties, e.Body = m.Exchange, m.RoutingKey, flagsOf(info.ID).visibleProperties(m.Properties), m.Body
 	s.emitEffect()
@@ -204,7 +207,7 @@ func (s *State) get(ch *channel, c *command.Get, q *queue) {
 	}
 	if effect := s.effectFor(ch.session); effect != nil {
 		effect.Command, effect.Get, effect.Tag, effect.Count = command.KindGet, true, tag, countOf(left)
-		s.emitDelivery(ch, q, &info)
+		s.emitDelivery(ch, q, e, &info)
 	}
 	if ch.session.vhost.trace != nil {
 		s.traceDelivery(ch, q, &info)

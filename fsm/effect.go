@@ -102,10 +102,11 @@ type Effect struct {
 	Delivery    uint64   // delivery ID
 	EntryID     store.ID // the message's ID in its queue
 	Redelivered bool
-	Deliveries  uint32  // x-delivery-count, which is sent if it is not 0
-	Acquired    uint32  // x-acquired-count, which counts all earlier deliveries
-	Quorum      bool    // the queue was declared with x-queue-type quorum
-	Attempt     Attempt // also for a Leased effect
+	Deliveries  uint32        // x-delivery-count, which is sent if it is not 0
+	Acquired    uint32        // x-acquired-count, which counts all earlier deliveries
+	Quorum      bool          // the queue was declared with x-queue-type quorum
+	Attempt     Attempt       // also for a Leased effect
+	Checkpoint  JobCheckpoint // also for a Leased effect
 	Get         bool
 	Exchange    []byte
 	RoutingKey  []byte

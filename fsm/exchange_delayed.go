@@ -143,6 +143,7 @@ func (s *State) releaseDelayed(gen *generation, e store.Entry, info *store.Info,
 			s.setAside(x.asSource(), info, reasonRejected, sent.reason)
 		}
 	case s.admit(&due):
+		due.sourceEntry = e
 		linkRouted(s, &due, e)
 		s.enqueue(&due)
 	case due.verdict == verdictTooLarge: // It goes to DeadQueue, which always takes it.

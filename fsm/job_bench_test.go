@@ -52,6 +52,25 @@ func (l *entryTimer) requestManySnoozes() {
 	})
 }
 
+func (l *entryTimer) storeManyCheckpoints() {
+	l.queues(1, nil)
+	l.consumers(1)
+	l.publishMany("q0", 10_000)
+	l.fill(func(i int) command.Command {
+		return checkpointOn(uint64(1+i%10_000), longText[:command.CheckpointBytesMax])
+	})
+}
+
+func (l *entryTimer) requestManyLongReports() {
+	l.keepJobs()
+	l.queues(1, nil)
+	l.fill(func(i int) command.Command {
+		c := new(command.LongReportRequest)
+		c.Ref, c.Queue, c.JobID, c.Text = driverSession, "q0", fmt.Sprint(i), longText[:command.LongReportBytesMax]
+		return c
+	})
+}
+
 // missingAmongUnacked returns a place that is looked for among many unacked jobs in vain.
 func (l *entryTimer) missingAmongUnacked() command.FoundJobs {
 	l.keepJobs()

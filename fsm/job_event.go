@@ -50,10 +50,17 @@ func (end *settlement) attempt(ch *channel, r *report) attempt {
 }
 
 func (a *attempt) addReport(r *report) {
-	if r != nil {
-		a.report, a.text, a.failed = r, cmp.Or(a.text, r.text), a.failed || r.failed
+	if r == nil {
+		return
+	}
+	a.report, a.failed = r, a.failed || r.failed
+	if a.text == "" || r.elaborates(a.text) {
+		a.text = r.text
 	}
 }
+
+// hasWholeReport reports whether the text is that of the worker's report.
+func (a *attempt) hasWholeReport() bool { return a.report != nil && a.text == a.report.text }
 
 // attemptNumber returns the number of a message's current delivery, or else of its last one.
 func attemptNumber(info *store.Info) uint32 {
@@ -70,7 +77,13 @@ func (s *State) endAttempt(gen *generation, e store.Entry, info *store.Info, a *
 		return
 	}
 	s.countAttempt(gen.queue, e, info, a)
-	if a.outcome == job.Acked || a.outcome == job.Canceled || !s.recordsJobsOf(gen) {
+	if a.outcome == job.Acked || a.outcome == job.Canceled {
+		return
+	}
+	if a.failed && a.text != "" {
+		keepLastError(s, gen, e, a)
+	}
+	if !s.recordsJobsOf(gen) {
 		return
 	}
 	gen.queue.earnReportAllowance(&s.env)
@@ -191,6 +204,9 @@ func (s *State) describeAttempt(event *job.Event, e store.Entry, info *store.Inf
 	}
 	if a.failed {
 		event.Flags |= job.Failed
+	}
+	if a.hasWholeReport() && a.report.isCut {
+		event.Flags |= job.TextCut
 	}
 	if a.report != nil && a.report.jobID != "" {
 		event.Flags |= job.ReportedByID

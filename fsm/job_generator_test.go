@@ -10,7 +10,7 @@ import (
 // jobCommand draws a report, or a command that changes which job records are kept.
 func (g *entryGenerator) jobCommand(o command.Origin, ref command.Ref) command.Command {
 	v, queue := g.state.vhosts["/"], oneOf(g, []string{"a", "a", "b"})
-	reported := command.Reported{Queue: queue, Text: oneOf(g, []string{"", "boom"}), Failed: g.flag("failed")}
+	reported := command.Reported{Queue: queue, Text: oneOf(g, []string{"", "boom", "boom\n  at a.js:1"}), Failed: g.flag("failed")}
 	if v != nil && v.queues[queue] != nil && g.state.env.Level >= feature.Level6 && g.chance("found jobs", 40) {
 		return g.foundJobsCommand(v.queues[queue], ref)
 	}
@@ -37,6 +37,11 @@ func (g *entryGenerator) jobCommand(o command.Origin, ref command.Ref) command.C
 		reported.JobID, reported.Type = oneOf(g, []string{"i", "j"}), oneOf(g, []string{"", "email"})
 	case roll <= 80 && v.queues[queue] != nil:
 		c := command.ReportRequest{Ref: command.Ref{Conn: ref.Conn}, Handle: g.handle(v.queues[queue]), Reported: reported}
+		if g.drawsReportExtras() {
+			long := &command.LongReportRequest{ReportExtras: g.reportExtras()}
+			long.ReportRequest, long.Running = c, long.HasCheckpoint
+			return long
+		}
 		if g.drawsReportOptions() {
 			return &command.ExtendedReportRequest{ReportRequest: c, ReportOptions: g.reportOptions()}
 		}
@@ -46,10 +51,27 @@ func (g *entryGenerator) jobCommand(o command.Origin, ref command.Ref) command.C
 	if origin := g.state.origins[o.Node]; origin != nil && origin.channel(ref) != nil {
 		c.Tag = origin.channel(ref).lastTag
 	}
+	if g.drawsReportExtras() {
+		long := &command.LongReport{ReportExtras: g.reportExtras()}
+		long.Report, long.Running = *c, long.HasCheckpoint
+		long.Failed = c.Failed && !long.Running
+		return long
+	}
 	if g.drawsReportOptions() {
 		return &command.ExtendedReport{Report: *c, ReportOptions: g.reportOptions()}
 	}
 	return c
+}
+
+func (g *entryGenerator) drawsReportExtras() bool {
+	return g.state.env.Level >= feature.LongReports && g.chance("report extras", 40)
+}
+
+func (g *entryGenerator) reportExtras() command.ReportExtras {
+	if g.chance("cut", 25) {
+		return command.ReportExtras{IsCut: true}
+	}
+	return command.ReportExtras{HasCheckpoint: true, IsBinary: g.flag("binary"), Checkpoint: oneOf(g, []string{"", "1", "22", "333"})}
 }
 
 func (g *entryGenerator) drawsReportOptions() bool {

@@ -22,13 +22,17 @@ func (s *State) reportOnChannel(ch *channel, c *command.Report, _ struct{}) {
 	extendedReport(s, ch, &command.ExtendedReport{Report: *c}, struct{}{})
 }
 
-// extendedReport executes a report. As with a renewal, a refusal must not fail the channel.
 func extendedReport(s *State, ch *channel, c *command.ExtendedReport, _ struct{}) {
-	r := checkReportOptions(&c.Reported, c.ReportOptions)
+	applyLongReport(s, ch, &command.LongReport{ExtendedReport: *c}, struct{}{})
+}
+
+// applyLongReport executes a report. As with a renewal, a refusal must not fail the channel.
+func applyLongReport(s *State, ch *channel, c *command.LongReport, _ struct{}) {
+	r := checkReport(s.env.Level, &c.Reported, c.ReportOptions, &c.ReportExtras)
 	switch {
 	case r != nil:
 	case c.JobID != "" && !c.Running:
-		r = s.reportByID(ch.session, &c.Reported, retryWishOf(c.ReportOptions))
+		r = s.reportByID(ch.session, &c.Reported, c.IsCut, retryWishOf(c.ReportOptions))
 	default:
 		r = s.reportByTag(ch, c)
 	}
@@ -44,18 +48,22 @@ func (s *State) reportRequest(ses *session, c *command.ReportRequest) (Effect, *
 	return extendedReportRequest(s, ses, &command.ExtendedReportRequest{ReportRequest: *c})
 }
 
-// extendedReportRequest applies a report from a client that has no channel.
 func extendedReportRequest(s *State, ses *session, c *command.ExtendedReportRequest) (Effect, *refusal) {
-	if r := checkReportOptions(&c.Reported, c.ReportOptions); r != nil {
+	return applyLongReportRequest(s, ses, &command.LongReportRequest{ExtendedReportRequest: *c})
+}
+
+// applyLongReportRequest applies a report from a client that has no channel.
+func applyLongReportRequest(s *State, ses *session, c *command.LongReportRequest) (Effect, *refusal) {
+	if r := checkReport(s.env.Level, &c.Reported, c.ReportOptions, &c.ReportExtras); r != nil {
 		return Effect{}, r
 	}
 	if c.JobID != "" && !c.Running {
-		return Effect{}, s.reportByID(ses, &c.Reported, retryWishOf(c.ReportOptions))
+		return Effect{}, s.reportByID(ses, &c.Reported, c.IsCut, retryWishOf(c.ReportOptions))
 	}
 	return Effect{}, s.reportByHandle(ses, c)
 }
 
-func (s *State) reportByTag(ch *channel, c *command.ExtendedReport) *refusal {
+func (s *State) reportByTag(ch *channel, c *command.LongReport) *refusal {
 	e, stale, ok := ch.unacked.Get(c.Tag)
 	if stale && c.Running {
 		return refuse(NotFound, "no unacked delivery on channel %d has the routing key as its tag, "+
@@ -75,14 +83,14 @@ func (s *State) reportByTag(ch *channel, c *command.ExtendedReport) *refusal {
 	case r != nil:
 		return r
 	case c.Running:
-		return renewJob(s, q, e, c.Text)
+		return applyProgress(s, q, e, c.Text, &c.ReportExtras)
 	}
 	key := reportKey{queue: q.serial, message: info.ID}
-	s.addReport(q, key, attemptNumber(&info), ch.session, &c.Reported, retryWishOf(c.ReportOptions))
+	s.addReport(q, key, attemptNumber(&info), ch.session, &c.Reported, c.IsCut, retryWishOf(c.ReportOptions))
 	return nil
 }
 
-func (s *State) reportByHandle(ses *session, c *command.ExtendedReportRequest) *refusal {
+func (s *State) reportByHandle(ses *session, c *command.LongReportRequest) *refusal {
 	q, r := ses.accessQueue(read, c.Queue)
 	if r != nil {
 		return r
@@ -96,7 +104,7 @@ func (s *State) reportByHandle(ses *session, c *command.ExtendedReportRequest) *
 	case c.Running && found.receipt.UntilMillis == 0:
 		return noRunningJob(q)
 	case c.Running:
-		return renewJob(s, q, found.entry, c.Text)
+		return applyProgress(s, q, found.entry, c.Text, &c.ReportExtras)
 	}
 	leftMillis := kernel.AddMillis(found.receipt.ReceivedMillis, command.LeaseMillisMax) - s.env.NowMillis
 	if c.RetryAfterMillis > max(leftMillis, 0) {
@@ -104,9 +112,9 @@ func (s *State) reportByHandle(ses *session, c *command.ExtendedReportRequest) *
 	}
 	info := s.store.Info(found.entry)
 	key := reportKey{queue: q.serial, message: info.ID}
-	added := s.addReport(q, key, attemptNumber(&info), ses, &c.Reported, retryWish{snoozed: c.Snoozed})
+	added := s.addReport(q, key, attemptNumber(&info), ses, &c.Reported, c.IsCut, retryWish{snoozed: c.Snoozed})
 	isLate := !info.Held && s.recordsJobsOf(found.generation) // The attempt already has its event.
-	if isLate && q.spendReportAllowance(&s.env, reportBytesPerAttempt) {
+	if isLate && q.spendReportAllowance(&s.env, lateReportBytes(len(c.Text))) {
 		event := added.event()
 		s.recordJobEvent(found.generation, found.entry, &info, &event)
 	}
@@ -121,7 +129,7 @@ func (s *State) reportByHandle(ses *session, c *command.ExtendedReportRequest) *
 	return nil
 }
 
-func (s *State) reportByID(ses *session, c *command.Reported, wish retryWish) *refusal {
+func (s *State) reportByID(ses *session, c *command.Reported, isCut bool, wish retryWish) *refusal {
 	q, r := ses.accessQueue(read, c.Queue)
 	if r != nil {
 		return r
@@ -133,7 +141,7 @@ func (s *State) reportByID(ses *session, c *command.Reported, wish retryWish) *r
 		return refuse(PreconditionFailed, "%s has used up its allowance for late reports; "+
 			"report only on jobs that it has delivered", queueLabel(q.name, q.vhost))
 	}
-	added := s.addReport(q, reportKey{queue: q.serial, jobID: c.JobID}, 0, ses, c, wish)
+	added := s.addReport(q, reportKey{queue: q.serial, jobID: c.JobID}, 0, ses, c, isCut, wish)
 	if added.counted {
 		s.countLateFailure(q, c.Type)
 	}
@@ -152,6 +160,9 @@ func (r *report) event() job.Event {
 	event := job.Event{Kind: job.KindReport, Attempt: uint64(r.attempt), User: []byte(r.user), Text: []byte(r.text)}
 	if r.failed {
 		event.Flags = job.Failed
+	}
+	if r.isCut {
+		event.Flags |= job.TextCut
 	}
 	return event
 }
@@ -187,7 +198,8 @@ func (t *takenReports) add(r *report) {
 }
 
 // findReport returns the report for a message's current or last attempt, or nil. It ignores those
-// in taken, which may be nil. cost is that of reading the message, in units of the entry's budget.
+// in taken, which may be nil. cost is that of reading the message and the report, in units of the
+// entry's budget.
 func (s *State) findReport(q *queue, e store.Entry, info *store.Info, taken *takenReports) (_ *report, cost int) {
 	if taken == nil {
 		taken = &takenReports{}
@@ -195,7 +207,7 @@ func (s *State) findReport(q *queue, e store.Entry, info *store.Info, taken *tak
 	table := q.vhost.reports.byKey
 	own := table[reportKey{queue: q.serial, message: info.ID}]
 	if own != nil && own.attempt == attemptNumber(info) {
-		return own, 0
+		return own, own.cost()
 	}
 	if q.reports.byID == taken.byID[q] || !info.Held || s.diverged {
 		return nil, 0
@@ -207,7 +219,7 @@ func (s *State) findReport(q *queue, e store.Entry, info *store.Info, taken *tak
 	for _, id := range identity.IDs() {
 		r := table[reportKey{queue: q.serial, jobID: string(id)}]
 		if r != nil && r.number > info.Hold.Delivery && r.number <= last && !taken.reports[r] {
-			return r, s.contentCost(&c)
+			return r, s.contentCost(&c) + r.cost()
 		}
 	}
 	return nil, s.contentCost(&c)
@@ -220,7 +232,7 @@ func (end settlement) withReport(r *report) settlement {
 		return end
 	}
 	if end.reason == "" {
-		end.reason = r.text
+		end.reason = r.reason()
 	}
 	end.pauseMillis = max(end.pauseMillis, r.pauseMillis)
 	if r.snoozed && (end.kind == requeued || end.kind >= clientLost) {
@@ -234,7 +246,7 @@ func (end settlement) withReport(r *report) settlement {
 func (s *State) keepForRedrive(q *queue, info *store.Info, r *report) {
 	kept := &report{
 		reportKey: reportKey{queue: q.serial, message: info.ID}, owner: q, attempt: attemptNumber(info),
-		user: r.user, text: r.text, failed: r.failed,
+		user: r.user, text: r.text, failed: r.failed, isLong: r.isLong, isCut: r.isCut,
 	}
 	s.putReport(kept)
 }

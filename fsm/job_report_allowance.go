@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 	"github.com/triagemq/triagemq/fsm/internal/record"
@@ -12,8 +13,8 @@ import (
 // reports alone cannot displace the records of other queues.
 
 const (
-	// reportBytesPerAttempt is what an attempt earns. It is enough for the largest report.
-	reportBytesPerAttempt = 2 << 10
+	// reportNamesBytes is enough for everything in a report's event but its text.
+	reportNamesBytes = 1 << 10
 	// reportEventBytes estimates the size of a report's event without its texts.
 	reportEventBytes = 128
 	// reportShareDivisor limits a burst of reports to this fraction (1/n) of the space for job
@@ -21,15 +22,28 @@ const (
 	reportShareDivisor = 32
 )
 
+// lateReportBytes returns what a late report by receipt handle costs, given the size of its text.
+func lateReportBytes(textBytes int) int64 {
+	return int64(reportNamesBytes + max(textBytes, command.ReportBytesMax))
+}
+
+// reportBytesPerAttempt returns what an attempt earns. It is enough for the largest report.
+func reportBytesPerAttempt(level uint32) int64 {
+	if level >= feature.LongReports {
+		return lateReportBytes(command.LongReportBytesMax)
+	}
+	return lateReportBytes(command.ReportBytesMax)
+}
+
 // reportAllowanceMax returns how much a queue can save up, and how much it can borrow.
-func (v *vhost) reportAllowanceMax() int64 {
-	return max(v.jobRecordLimit()/reportShareDivisor, reportBytesPerAttempt)
+func (v *vhost) reportAllowanceMax(level uint32) int64 {
+	return max(v.jobRecordLimit()/reportShareDivisor, reportBytesPerAttempt(level))
 }
 
 // earnReportAllowance is called for each attempt that gets an event.
 func (q *queue) earnReportAllowance(env *kernel.Env) {
 	if env.Level >= feature.Level6 {
-		q.setReportAllowance(env, min(q.reportAllowance+reportBytesPerAttempt, q.vhost.reportAllowanceMax()))
+		q.setReportAllowance(env, min(q.reportAllowance+reportBytesPerAttempt(env.Level), q.vhost.reportAllowanceMax(env.Level)))
 	}
 }
 
@@ -44,7 +58,7 @@ func (q *queue) spendReportAllowance(env *kernel.Env, sizeBytes int64) bool {
 	if v.jobRecordBytes()+sizeBytes <= freeShare {
 		return true // The stream is nearly empty, so the event displaces nothing.
 	}
-	loan := min(int64(q.unacked())*reportBytesPerAttempt, v.reportAllowanceMax())
+	loan := min(int64(q.unacked())*reportBytesPerAttempt(env.Level), v.reportAllowanceMax(env.Level))
 	if sizeBytes > q.reportAllowance+loan {
 		return false
 	}
@@ -62,7 +76,7 @@ func (q *queue) setReportAllowance(env *kernel.Env, bytes int64) {
 func grantReportAllowances(env *kernel.Env, queues []*queue) {
 	for _, q := range queues {
 		if len(q.consumers) > 0 && q.stream == nil && q.keeping().forMillis > 0 {
-			q.setReportAllowance(env, q.vhost.reportAllowanceMax())
+			q.setReportAllowance(env, q.vhost.reportAllowanceMax(env.Level))
 		}
 	}
 }

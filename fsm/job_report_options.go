@@ -12,14 +12,18 @@ type retryWish struct {
 	pauseMillis int64 // the minimum delay; it does not apply to a lease
 }
 
-func checkReportOptions(c *command.Reported, o command.ReportOptions) *refusal {
+func checkReport(level uint32, c *command.Reported, o command.ReportOptions, x *command.ReportExtras) *refusal {
 	if o.Running && (c.Failed || o.Snoozed || o.HasRetryAfter) {
 		return refuse(PreconditionFailed, "a report with %s cannot also report a failure, a delay or a snooze",
 			command.HeaderJobRunning)
 	}
 	if o.Malformed || o.RetryAfterMillis < 0 || o.RetryAfterMillis > arguments.ExpiryMillisMax {
 		return refuse(PreconditionFailed, "%s must be a whole number of milliseconds from 0 to ten years, "+
-			"and %s and %s must be true or false", command.HeaderRetryAfter, command.HeaderJobSnoozed, command.HeaderJobRunning)
+			"and %s, %s and %s must be true or false",
+			command.HeaderRetryAfter, command.HeaderJobFailed, command.HeaderJobSnoozed, command.HeaderJobRunning)
+	}
+	if x.HasCheckpoint {
+		return checkCheckpoint(level, c, o, len(x.Checkpoint))
 	}
 	return nil
 }
@@ -32,6 +36,8 @@ func retryWishOf(o command.ReportOptions) retryWish {
 const (
 	fieldReportSnoozed record.Tag = 14
 	fieldReportPause   record.Tag = 15
+	fieldReportLong    record.Tag = 19
+	fieldReportCut     record.Tag = 20
 )
 
 func (w retryWish) encodeFields(dst []byte) []byte {
@@ -40,10 +46,16 @@ func (w retryWish) encodeFields(dst []byte) []byte {
 }
 
 func readRetryWish(r *record.Reader) retryWish {
-	snoozed := r.UintField(fieldReportSnoozed)
+	snoozed := readFlagField(r, fieldReportSnoozed)
 	pauseMillis := r.UintField(fieldReportPause)
-	if snoozed > 1 {
+	return retryWish{snoozed: snoozed, pauseMillis: int64(pauseMillis)}
+}
+
+// readFlagField reads an optional field that is 1 if it is present.
+func readFlagField(r *record.Reader, tag record.Tag) bool {
+	n := r.UintField(tag)
+	if n > 1 {
 		r.Fail(record.ErrValue)
 	}
-	return retryWish{snoozed: snoozed == 1, pauseMillis: int64(pauseMillis)}
+	return n == 1
 }

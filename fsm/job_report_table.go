@@ -25,6 +25,8 @@ type report struct {
 	text    string
 	failed  bool
 	counted bool // the statistics of the job's type already have this failure
+	isLong  bool // see isLongReport
+	isCut   bool // the worker's text was longer
 }
 
 // reportKey identifies the job of a report, either by its message or by one of its IDs.
@@ -44,7 +46,7 @@ type reportTable struct {
 	byMessage, byID reportList
 }
 
-// reportList is sorted by number. Beyond limits.reports or reportListBytesMax, it drops the oldest.
+// reportList is sorted by number. Beyond limits.reports or its limit of bytes, it drops the oldest.
 // From feature level 6 on, it drops the oldest report of the user whose reports take the most room.
 type reportList struct {
 	reports   []*report
@@ -56,8 +58,13 @@ type reportList struct {
 type reportUsage struct{ count, textBytes int }
 
 const (
-	reportListBytesMax = 2 << 20
-	workReportUser     = 2 // to look up the usage of a user
+	// A list may always have reportListBytesMax of text. From feature.LongReports on, it may have up
+	// to longReportListBytesMax, as long as all lists together stay within allReportsBytesMax.
+	reportListBytesMax     = 2 << 20
+	longReportListBytesMax = 32 << 20
+	allReportsBytesMax     = 64 << 20
+
+	workReportUser = 2 // to look up the usage of a user
 )
 
 // place returns the list of a report, and the count of its queue that includes it.
@@ -70,11 +77,21 @@ func (r *report) place() (*reportList, *int) {
 }
 
 // addReport stores a report that a session has sent.
-func (s *State) addReport(q *queue, key reportKey, attempt uint32, ses *session, c *command.Reported, wish retryWish) *report {
+func (s *State) addReport(q *queue, key reportKey, attempt uint32, ses *session, c *command.Reported, isCut bool, wish retryWish) *report {
 	r := &report{reportKey: key, retryWish: wish, owner: q, attempt: attempt, user: ses.User, text: c.Text, failed: c.Failed}
 	r.counted = c.Failed && c.JobID != "" && c.Type != ""
+	r.isLong, r.isCut = isLongReport(s.env.Level, c.Text), isCut
+	s.env.Work += kernel.WorkPerContentUnit * r.cost()
 	s.putReport(r)
 	return r
+}
+
+// cost returns the cost of copying a report's text, in units of the entry's budget.
+func (r *report) cost() int {
+	if !r.isLong {
+		return 0
+	}
+	return len(r.text) / kernel.ContentBytesPerUnit
 }
 
 // putReport gives a report its number and stores it, in place of any other with the same key.
@@ -85,18 +102,29 @@ func (s *State) putReport(r *report) {
 	r.number = s.nextDelivery()
 	s.insertReport(r)
 	list, _ := r.place()
-	for len(list.reports) > s.limits.reports || list.textBytes > reportListBytesMax {
-		s.dropReport(list.nextToDrop(&s.env))
+	bytesMax := reportListLimit(s, list)
+	for len(list.reports) > s.limits.reports || list.textBytes > bytesMax {
+		s.dropReport(list.nextToDrop(&s.env, bytesMax))
 	}
 }
 
+// reportListLimit returns how many bytes of text a list may keep.
+func reportListLimit(s *State, l *reportList) int {
+	if s.env.Level < feature.LongReports || l.textBytes <= reportListBytesMax {
+		return reportListBytesMax
+	}
+	all := sumOverVHosts(s, func(v *vhost) int { return v.reports.byMessage.textBytes + v.reports.byID.textBytes })
+	left := allReportsBytesMax - (all - l.textBytes)
+	return min(max(left, reportListBytesMax), longReportListBytesMax)
+}
+
 // nextToDrop returns the report that a list beyond one of its limits gives up.
-func (l *reportList) nextToDrop(env *kernel.Env) *report {
+func (l *reportList) nextToDrop(env *kernel.Env, bytesMax int) *report {
 	if env.Level < feature.Level6 {
 		return l.reports[0]
 	}
 	share := func(u reportUsage) int { return u.count }
-	if l.textBytes > reportListBytesMax {
+	if l.textBytes > bytesMax {
 		share = func(u reportUsage) int { return u.textBytes }
 	}
 	largest := 0
@@ -201,7 +229,9 @@ func (r *report) Encode(dst []byte) []byte {
 	dst = record.PutUint(record.PutUint(dst, r.message.Index), uint64(r.message.Ordinal))
 	dst = record.PutUint(record.PutText(dst, r.jobID), uint64(r.attempt))
 	dst = record.PutText(record.PutText(append(dst, record.Bits(r.failed, r.counted)), r.user), r.text)
-	return r.encodeFields(dst)
+	dst = r.encodeFields(dst)
+	dst = record.PutUintField(dst, fieldReportLong, uint64(record.Bits(r.isLong)))
+	return record.PutUintField(dst, fieldReportCut, uint64(record.Bits(r.isCut)))
 }
 
 func (r *restorer) report() {
@@ -213,6 +243,8 @@ func (r *restorer) report() {
 	flag := r.Flags()
 	read.failed, read.counted, read.user, read.text = flag(0), flag(1), r.Text(), r.Text()
 	read.retryWish = readRetryWish(&r.Reader)
+	read.isLong = readFlagField(&r.Reader, fieldReportLong)
+	read.isCut = readFlagField(&r.Reader, fieldReportCut)
 	read.owner = r.s.targets[route.Dest(read.queue)].queue
 	if r.Err != nil || read.owner == nil || read.owner.vhost.reports.byKey[read.reportKey] != nil {
 		r.Fail(record.ErrReference)

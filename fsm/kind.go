@@ -86,6 +86,7 @@ var (
 		batchKind,
 		debouncedJobKind,
 		transactionalIDKind,
+		attachmentKind,
 	}
 )
 

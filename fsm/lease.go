@@ -64,7 +64,7 @@ func (s *State) endLease(gen *generation, e store.Entry) {
 	if !rc.Snoozed {
 		q.lastFailure = failureOfLease
 		if report != nil {
-			s.recordFailure(q, &info, &settlement{kind: requeued, reason: ended.text})
+			s.recordFailure(q, &info, &settlement{kind: requeued, reason: report.reason()})
 			s.keepForRedrive(q, &info, report)
 		}
 		s.countFailure(q, requeued)

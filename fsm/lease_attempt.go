@@ -82,7 +82,7 @@ func (s *State) repeatAttempt(ses *session, q *queue, c *command.Receive, entrie
 		rc, _ := s.store.Receipt(e)
 		rc.UntilMillis = min(s.leaseDeadline(c.VisibilityMillis), kernel.AddMillis(rc.ReceivedMillis, command.LeaseMillisMax))
 		s.generations[info.Queue].messages.SetReceipt(e, rc)
-		s.emitLease(ses, q, &info, &rc, c)
+		s.emitLease(ses, q, e, &info, &rc, c)
 	}
 	return 0
 }

@@ -121,7 +121,7 @@ func (s *State) lease(ses *session, next selection, info *store.Info, rc store.R
 		s.env.MarkDirty(q)
 	}
 	s.countDelivered(ses, q, GetCount, GetNoAckCount, false, info)
-	s.emitLease(ses, q, info, &rc, c)
+	s.emitLease(ses, q, next.entry, info, &rc, c)
 	if ses.vhost.trace != nil {
 		s.traceDelivery(&channel{session: ses}, q, info)
 	}
@@ -129,7 +129,7 @@ func (s *State) lease(ses *session, next selection, info *store.Info, rc store.R
 
 // emitLease emits a Leased effect. Only the receiver's node reads the content, but every replica
 // counts that work.
-func (s *State) emitLease(ses *session, q *queue, info *store.Info, rc *store.Receipt, c *command.Receive) {
+func (s *State) emitLease(ses *session, q *queue, entry store.Entry, info *store.Info, rc *store.Receipt, c *command.Receive) {
 	s.env.Work += workLease + s.contentBytes(info)/kernel.ContentBytesPerUnit*kernel.WorkPerContentUnit
 	e := s.effectFor(ses)
 	if e == nil {
@@ -146,6 +146,7 @@ func (s *State) emitLease(ses *session, q *queue, info *store.Info, rc *store.Re
 	if s.env.Level >= feature.Level6 && !q.vhost.hasPlainHeaders(s.env.Level) {
 		e.Attempt = q.leaseAttempt(info, rc)
 	}
+	e.Checkpoint = checkpointOf(s, q.vhost, entry)
 	if flags&fromDeadLetter != 0 {
 		e.Queue, _ = lastDeath(headersOf(m.Properties))
 	}

@@ -42,9 +42,10 @@ func (s *State) redrive(gen *generation, e store.Entry, info *store.Info, rc *st
 		return false
 	}
 	q, m, cause := gen.queue, s.content(*info), deathCause{reason: reasonDeliveryLimit}
-	if r, _ := s.findReport(q, e, info, nil); r != nil {
-		cause.consumerReason = r.text
-		q.setLastFailure(&settlement{reason: r.text})
+	report, _ := s.findReport(q, e, info, nil)
+	if report != nil {
+		cause.consumerReason = report.reason()
+		q.setLastFailure(&settlement{reason: cause.consumerReason})
 	}
 	s.env.Charge(redriveCost + s.contentCost(&m))
 	properties, _, cc := s.withDeath(q, &m, info, cause)
@@ -58,6 +59,10 @@ func (s *State) redrive(gen *generation, e store.Entry, info *store.Info, rc *st
 		return false
 	}
 	ordinal := s.ordinal
+	if cause.consumerReason != "" { // The report may have come after the end of the lease.
+		keepLastError(s, gen, e, &attempt{text: report.text, report: report})
+	}
+	letter.sourceEntry = e
 	linkDeadLetter(s, &letter, q, e, cause)
 	s.enqueue(&letter)
 	counted := countedReceives(info, s.env.Level)

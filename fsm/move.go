@@ -213,6 +213,7 @@ func (s *State) endDelay(gen *generation, e store.Entry, info *store.Info) bool 
 		if len(due.queues) == 0 || !s.admit(&due) {
 			return false
 		}
+		due.sourceEntry = e
 		linkRouted(s, &due, e)
 		s.enqueue(&due)
 		s.remove(gen, e, departure{reason: removedForwarded})
@@ -296,7 +297,7 @@ func (s *State) enqueueMoved(v *vhost, m *movedMessage) {
 		a.ttlMillis, a.expiresMillis = undoMillis, 0
 	}
 	a.content = m.content // a header editor may have hidden the exchange since
-	a.links = m.links
+	a.links, a.sourceEntry = m.links, m.entry
 	if len(a.queues) > 0 && s.env.Level >= feature.Level4 {
 		// Otherwise x-expires could delete the queue right after the messages arrive.
 		s.markUsed(m.to)

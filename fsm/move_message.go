@@ -29,6 +29,7 @@ type movedMessage struct {
 	deleted bool   // it goes to DeletedQueue, which may not exist yet
 	content store.Content
 	source  store.Message // the stored message that has the body; 0 for an edited copy
+	entry   store.Entry   // before the move; 0 for an edited copy, which starts without attachments
 	id      store.ID      // before the move; the zero ID for an edited copy
 	place   *keptPlace    // nil if it joins the back of its new queue
 	flags   messageFlags
@@ -57,7 +58,7 @@ type movedMessage struct {
 
 // newMovedMessage reads a message that is about to be moved.
 func (s *State) newMovedMessage(p *principal, e store.Entry, info *store.Info) movedMessage {
-	m := movedMessage{content: s.content(*info), source: info.Message, actor: p.Actor()}
+	m := movedMessage{content: s.content(*info), source: info.Message, entry: e, actor: p.Actor()}
 	m.id, m.flags = info.ID, flagsOf(info.ID)
 	m.batchState, m.dueMillis = linkOf(s, e).state(), s.scheduledUntil(e, info)
 	m.firstDueMillis = max(m.dueMillis, s.store.Note(e, store.FirstDue))

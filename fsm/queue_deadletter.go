@@ -194,6 +194,7 @@ func (s *State) sendDeadLetter(q *queue, e store.Entry, info *store.Info, cause 
 	s.deadLettered[cause.reason]++
 	s.env.Budget -= d.copies() - 1
 	ordinal := s.ordinal
+	d.sourceEntry = e
 	linkDeadLetter(s, &d.arrival, q, e, cause)
 	s.enqueue(&d.arrival)
 	s.passOnFailures(q, info, cause, ordinal, d.flags)

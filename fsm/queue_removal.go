@@ -98,6 +98,9 @@ func (s *State) remove(gen *generation, e store.Entry, d departure) {
 	if s.store.HasLinks() {
 		unlink(s, e, &d)
 	}
+	if hasAttachments(s) {
+		detachAll(s, gen, e)
+	}
 	s.removals[reason]++
 	s.countDrop(gen.queue, reason)
 	s.unblock(gen.queue)

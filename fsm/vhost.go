@@ -30,6 +30,7 @@ type vhost struct {
 	moves                         []*longMove                // sorted by serial
 	jobs                          jobRecords
 	reports                       reportTable
+	attachments                   attachmentTables
 	batchProducers                kafkaproducer.List
 
 	trace *exchange // the trace exchange, or nil while tracing is off (derived)

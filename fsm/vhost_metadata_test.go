@@ -266,6 +266,9 @@ var (
 			entry := command.SendEntry{GroupID: "g", DeduplicationID: name}
 			return listOf(&command.Send{Ref: n.session, Topic: true, Name: "sns.fifo", Entries: []command.SendEntry{entry}})
 		}},
+		{record.KindAttachment, kernel.Checkpoints, "checkpoints", func(n *tenantDriver, _ int, _ string) []command.Command {
+			return n.checkpointedJob(longText[:1000])
+		}},
 		{record.KindBatch, kernel.Batches, "batches", func(n *tenantDriver, _ int, name string) []command.Command {
 			return listOf(n.publish("", content.HeaderBatch, (name + longText)[:BatchNameBytesMax]))
 		}},
@@ -376,7 +379,8 @@ func TestMetadataQuota(t *testing.T) {
 // Tenants restart their applications at the quota too, and those declare everything again.
 func TestAFullMetadataQuotaAllowsWhatAddsNothing(t *testing.T) {
 	for _, f := range metadataFillers {
-		if f.category == kernel.Consumers || f.category == kernel.Groups || f.category == kernel.Partitions {
+		if f.category == kernel.Consumers || f.category == kernel.Groups || f.category == kernel.Partitions ||
+			f.category == kernel.Checkpoints {
 			continue // These commands cannot be repeated.
 		}
 		t.Run(f.name, func(t *testing.T) {

@@ -48,6 +48,9 @@ var fixedLimits = map[string]fixedLimit{
 		refused: "further partitions and groups in transactions", stopsPublishers: true,
 	},
 	"batches": {subject: "batches", refused: "publishes that start a new batch", category: "batches"},
+	"checkpoint_bytes": {
+		subject: "the checkpoints of jobs", refused: "new and larger checkpoints", category: "checkpoints", isSize: true,
+	},
 	"debounced_jobs": {
 		subject: "debounced jobs that can be replaced", refused: "replacements of further jobs", category: "debounced_jobs",
 	},

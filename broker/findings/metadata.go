@@ -34,6 +34,7 @@ var remedies = map[string]remedy{
 	"deduplication_ids": {"use a shorter deduplication window, or send fewer messages with deduplication IDs", ""},
 
 	"batches":        {"seal the batches that are left open, or use fewer and larger ones", "batch list"},
+	"checkpoints":    {"replay or delete the dead letters, which keep their checkpoints, or let workers store smaller ones", ""},
 	"debounced_jobs": {"use a shorter debounce period, or fewer different debounce IDs", ""},
 	"transactions": {"let Kafka producers keep their transactional IDs when they restart, and commit more often. " +
 		"The broker forgets an ID seven days after its last transaction", "transaction list"},

@@ -146,6 +146,7 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 	case [16]byte:
 		v.Set(reflect.ValueOf([16]byte(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, name))))
 	case NoteAct, StartMove, OpenSession, PutSchedule, ScheduleDefinition, Handle, Extension, SendEntry, SendCopy, Reported, JobKeeping,
+		ExtendedReport, ExtendedReportRequest, ReportExtras,
 		Report, ReportRequest, ReportOptions, FoundJobs, CompactionTarget, TransactionRequest, ProducerEpoch,
 		TopicBatch, RecordsBefore, FeedDefinition, FeedJob, NamedBytes, GroupMember, GroupOffset, GroupPartition, PartitionOffset:
 		for i := range v.NumField() {
@@ -300,6 +301,12 @@ func exampleCommand(kind Kind) Command {
 			f.Set(reflect.ValueOf(exampleCommand(KindReport)).Elem())
 		case ReportRequest:
 			f.Set(reflect.ValueOf(exampleCommand(KindReportRequest)).Elem())
+		case ExtendedReport:
+			f.Set(reflect.ValueOf(exampleCommand(KindExtendedReport)).Elem())
+		case ExtendedReportRequest:
+			f.Set(reflect.ValueOf(exampleCommand(KindExtendedReportRequest)).Elem())
+		case ReportExtras:
+			f.Set(reflect.ValueOf(ReportExtras{IsCut: true, HasCheckpoint: true, IsBinary: true, Checkpoint: "checkpoint"}))
 		case ReportOptions:
 			f.Set(reflect.ValueOf(ReportOptions{Snoozed: true, HasRetryAfter: true, Running: true, Malformed: true, RetryAfterMillis: 1}))
 		case FoundJobs:
@@ -378,7 +385,8 @@ func exampleCommand(kind Kind) Command {
 func checkUnknownFlags(t *testing.T, kind Kind, ref Ref, full []byte) {
 	known := 0
 	for _, f := range reflect.VisibleFields(reflect.TypeOf(New(kind)).Elem()) {
-		if f.Type.Kind() == reflect.Bool {
+		_, isExtra := reflect.TypeFor[ReportExtras]().FieldByName(f.Name) // These have a byte of their own.
+		if f.Type.Kind() == reflect.Bool && !isExtra {
 			known++
 		}
 	}

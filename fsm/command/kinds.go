@@ -112,6 +112,9 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindRenewJobs:             {"job.renew", feature.Level6, newCommand[RenewJobs]},
 	KindCancelBatch:           {"batch.cancel", feature.LastingCancellation, newCommand[CancelBatch]},
 
+	KindLongReport:        {"job.long-report", feature.LongReports, newCommand[LongReport]},
+	KindLongReportRequest: {"job.long-report-request", feature.LongReports, newCommand[LongReportRequest]},
+
 	KindOverrideQueue: {"queue.override", feature.Level6, newCommand[OverrideQueue]},
 	KindLockVHost:     {"vhost.lock", feature.Level6, newCommand[LockVHost]},
 

@@ -10,7 +10,7 @@ const (
 // the pseudo-queue to which SQS clients send them.
 const ReportExchange = "triagemq.report"
 
-// ReportBytesMax bounds the text of a report.
+// ReportBytesMax bounds the text of a report, unless it is a LongReport or a LongReportRequest.
 const ReportBytesMax = FailureReasonBytesMax
 
 // Reported is what a worker says about an attempt at a job. The text is the job's result if the
@@ -27,12 +27,12 @@ type Reported struct {
 }
 
 // fields handles all fields but Failed, which is among the flags of the command.
-func (r *Reported) fields(f *codec) {
+func (r *Reported) fields(f *codec, textBytesMax int) {
 	f.short(&r.JobID)
 	f.short(&r.Queue)
 	f.short(&r.Type)
 	f.long(&r.Text)
-	f.limit(len(r.Text), ReportBytesMax)
+	f.limit(len(r.Text), textBytesMax)
 }
 
 // Report is a report on a channel. It is answered like a Publish, and never fails the channel. A
@@ -61,7 +61,7 @@ func (c *Report) fields(f codec) codec {
 	f.flags(&c.Mandatory, &c.Failed)
 	f.uint64(&c.Confirm)
 	f.uint64(&c.Tag)
-	c.Reported.fields(&f)
+	c.Reported.fields(&f, ReportBytesMax)
 	return f
 }
 
@@ -92,6 +92,6 @@ func (c *ReportRequest) fields(f codec) codec {
 	f.flags(&c.Failed)
 	f.uint64(&c.Request)
 	f.handle(&c.Handle)
-	c.Reported.fields(&f)
+	c.Reported.fields(&f, ReportBytesMax)
 	return f
 }

@@ -13,6 +13,9 @@ const (
 	HeaderJobRunning = "x-job-running"
 )
 
+// HeaderJobFailed is the name of the header for Reported.Failed.
+const HeaderJobFailed = "x-job-failed"
+
 // ReportOptions is what a report asks the broker to do with its job.
 type ReportOptions struct {
 	Snoozed       bool // the next requeue is not a failure
@@ -43,20 +46,20 @@ type ExtendedReport struct {
 
 // Append implements Command.
 func (c *ExtendedReport) Append(dst []byte) []byte {
-	return c.fields(newEncoder(dst, KindExtendedReport, c.Ref)).finishEncode()
+	return c.fields(newEncoder(dst, KindExtendedReport, c.Ref), ReportBytesMax).finishEncode()
 }
 
 // Decode implements Command.
 func (c *ExtendedReport) Decode(ref Ref, payload []byte) error {
 	c.Ref = ref
-	return c.fields(newDecoder(payload)).finishDecode(KindExtendedReport)
+	return c.fields(newDecoder(payload), ReportBytesMax).finishDecode(KindExtendedReport)
 }
 
-func (c *ExtendedReport) fields(f codec) codec {
+func (c *ExtendedReport) fields(f codec, textBytesMax int) codec {
 	f.flags(&c.Mandatory, &c.Failed, &c.Snoozed, &c.HasRetryAfter, &c.Malformed, &c.Running)
 	f.uint64(&c.Confirm)
 	f.uint64(&c.Tag)
-	c.Reported.fields(&f)
+	c.Reported.fields(&f, textBytesMax)
 	f.int64(&c.RetryAfterMillis)
 	return f
 }
@@ -69,20 +72,20 @@ type ExtendedReportRequest struct {
 
 // Append implements Command.
 func (c *ExtendedReportRequest) Append(dst []byte) []byte {
-	return c.fields(newEncoder(dst, KindExtendedReportRequest, c.Ref)).finishEncode()
+	return c.fields(newEncoder(dst, KindExtendedReportRequest, c.Ref), ReportBytesMax).finishEncode()
 }
 
 // Decode implements Command.
 func (c *ExtendedReportRequest) Decode(ref Ref, payload []byte) error {
 	c.Ref = ref
-	return c.fields(newDecoder(payload)).finishDecode(KindExtendedReportRequest)
+	return c.fields(newDecoder(payload), ReportBytesMax).finishDecode(KindExtendedReportRequest)
 }
 
-func (c *ExtendedReportRequest) fields(f codec) codec {
+func (c *ExtendedReportRequest) fields(f codec, textBytesMax int) codec {
 	f.flags(&c.Failed, &c.Snoozed, &c.HasRetryAfter, &c.Malformed, &c.Running)
 	f.uint64(&c.Request)
 	f.handle(&c.Handle)
-	c.Reported.fields(&f)
+	c.Reported.fields(&f, textBytesMax)
 	f.int64(&c.RetryAfterMillis)
 	return f
 }

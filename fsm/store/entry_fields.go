@@ -18,7 +18,7 @@ const (
 	fieldEnd       = 0
 	fieldPostponed = 1 // Delay.Postponed (byte)
 	fieldLink      = 2 // the Link (varint)
-	fieldFirstNote = 3 // this and the next tag: each Note (varint)
+	fieldFirstNote = 3 // this and the following tags: each Note (varint)
 )
 
 // appendFields appends the tagged fields of an entry, or nothing if it has none.

@@ -12,12 +12,22 @@ const (
 	Snoozes
 	// RelativeDue is 1 while an entry waits for a time that its publisher gave as a duration.
 	RelativeDue
+	// Checkpoint and LastError are the numbers of texts that the caller keeps for an entry.
+	Checkpoint
+	LastError
 
 	noteCount
 )
 
 // Note returns a note of an entry, or 0.
 func (s *Store) Note(e Entry, note Note) int64 { return s.notes[note].pages.at(e) }
+
+// HasNotes reports whether any entry has the note.
+func (s *Store) HasNotes(note Note) bool { return s.notes[note].allocated > 0 }
+
+// EachNoted calls f for every entry that has the note, in an order that differs between replicas.
+// f must not change the Store.
+func (s *Store) EachNoted(note Note, f func(e Entry, value int64)) { s.notes[note].pages.each(f) }
 
 // SetNote gives an entry in any state a note, or removes that note if value is 0.
 func (q *Queue) SetNote(e Entry, note Note, value int64) {

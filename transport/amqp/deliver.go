@@ -35,7 +35,7 @@ func (ch *channel) sendDelivery(e *fsm.Effect) {
 	properties := e.Properties
 	counted := e.Acquired > 0 && (e.Quorum || c.client.hasExtensions)
 	numbered := needsAttemptHeaders(e.Attempt) || mayHaveCopiedAttempt(e)
-	if counted || numbered || fenced || identified {
+	if counted || numbered || fenced || identified || e.Checkpoint.Value != "" {
 		properties = withDeliveryHeaders(properties, e, counted, numbered, fenced, identified)
 	}
 	b.b = wire.AppendContent(b.b, ch.id(), c.tuned.FrameMax, properties, e.Body)
@@ -43,7 +43,7 @@ func (ch *channel) sendDelivery(e *fsm.Effect) {
 
 // withDeliveryHeaders returns the message's properties with per-delivery headers added: the fencing
 // token if fenced is true, the broker's ID if identified is true, the counts of earlier
-// deliveries if counted is true, and the attempt if numbered is true.
+// deliveries if counted is true, the attempt if numbered is true, and the job's checkpoint.
 //
 // The counts are 64-bit integers, as RabbitMQ sends them from quorum queues. RabbitMQ's other
 // queues send no counts, and some clients fail on headers that they do not expect. For those
@@ -68,6 +68,9 @@ func withDeliveryHeaders(properties []byte, e *fsm.Effect, counted, numbered, fe
 	}
 	if numbered {
 		p.Headers = withAttemptHeaders(p.Headers, e.Attempt)
+	}
+	if e.Checkpoint.Value != "" {
+		p.Headers = withCheckpoint(p.Headers, e.Checkpoint)
 	}
 	return p.Append(nil)
 }

@@ -71,7 +71,7 @@ func (ch *channel) beginPseudoPublish(header *wire.ContentHeader) (*exception, e
 
 // pseudoTextBytesMax is how much of a body is kept. The extra bytes show that a text is too long,
 // and complete a character that the limit splits, which would look invalid.
-const pseudoTextBytesMax = max(command.ProgressBytesMax, command.ReportBytesMax) + utf8.UTFMax
+const pseudoTextBytesMax = max(command.ProgressBytesMax, command.LongReportBytesMax) + utf8.UTFMax
 
 // continuePseudoPublish handles a part of the body, and queues the command after the last one. A
 // body that is too long is truncated, because a verbose worker should not lose its job.

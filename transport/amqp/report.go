@@ -1,8 +1,11 @@
 package amqp
 
 import (
+	"context"
 	"strconv"
 
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/job"
@@ -12,7 +15,7 @@ import (
 // The headers of a report.
 const (
 	headerJobID     = "x-job-id"
-	headerJobFailed = "x-job-failed"
+	headerJobFailed = command.HeaderJobFailed
 )
 
 // unknownTag is the tag of a report that is invalid or matches no delivery. The state machine
@@ -27,6 +30,8 @@ type reportProperties struct {
 	jobID   string
 	jobType string
 	options command.ReportOptions
+
+	checkpoint reportedCheckpoint
 }
 
 // parseReportProperties reads properties that have been validated.
@@ -37,11 +42,11 @@ func parseReportProperties(properties []byte) reportProperties {
 	header, _ := content.Find(found.Headers, headerJobFailed)
 	failed, valid := booleanOf(header)
 	if !valid {
-		return reportProperties{invalid: true}
+		return reportProperties{invalid: true, options: command.ReportOptions{Malformed: true}}
 	}
 	return reportProperties{
 		byID: byID, failed: failed, jobID: jobIDOf(id), jobType: string(found.Type),
-		options: parseReportOptions(found.Headers),
+		options: parseReportOptions(found.Headers), checkpoint: parseCheckpoint(found.Headers),
 	}
 }
 
@@ -102,29 +107,45 @@ func (ch *channel) queueReport() error {
 	pub := &ch.incoming
 	given := &pub.pseudo.reported
 	report := command.Report{Ref: ch.ref, Mandatory: pub.command.Mandatory, Confirm: pub.command.Confirm}
-	report.Reported = command.Reported{
-		Text:   text.Cut(string(pub.pseudo.text), command.ReportBytesMax),
-		Failed: given.failed, JobID: given.jobID, Queue: string(pub.key), Type: given.jobType,
+	report.Reported = command.Reported{Failed: given.failed, JobID: given.jobID, Queue: string(pub.key), Type: given.jobType}
+	level := ch.conn.server.broker.FeatureLevel()
+	if reason := given.checkpoint.check(level, &report.Reported, given.options); reason != "" {
+		return ch.refuseReport(reason)
 	}
 	if !given.byID && !given.invalid {
 		report.Tag = ch.reportedTag(report.Queue)
 	}
 	// Until the feature level allows extended reports, their headers have no special meaning.
-	extended := given.options != (command.ReportOptions{}) &&
-		ch.conn.server.broker.FeatureLevel() >= command.KindExtendedReport.Level()
-	if extended && given.options.Running {
+	isExtended := given.options != (command.ReportOptions{}) && level >= command.KindExtendedReport.Level()
+	extras := given.checkpoint.extras
+	if isExtended && given.options.Running {
 		report.Text = sanitizeText(pub.pseudo.text, command.ProgressBytesMax)
+	} else {
+		report.Text = text.Cut(string(pub.pseudo.text), command.ReportBytesAt(level))
+		extras.IsCut = command.MarksAsCut(level, len(pub.pseudo.text))
 	}
-	if extended && given.byID && given.options.IsPlainProgress(&report.Reported) {
+	if isExtended && given.byID && given.options.IsPlainProgress(&report.Reported) {
 		return ch.reportProgressByID(&report.Reported)
 	}
 	b := ch.conn.beginCommand()
-	if extended {
-		b.b = (&command.ExtendedReport{Report: report, ReportOptions: given.options}).Append(b.b)
-	} else {
+	extended := command.ExtendedReport{Report: report, ReportOptions: given.options}
+	switch {
+	case extras.NeedsLongReport(&report.Reported):
+		b.b = (&command.LongReport{ExtendedReport: extended, ReportExtras: extras}).Append(b.b)
+	case isExtended:
+		b.b = extended.Append(b.b)
+	default:
 		b.b = report.Append(b.b)
 	}
 	return nil
+}
+
+// refuseReport refuses a report that no command can express, in order with the outcomes of the
+// channel's earlier publishes.
+func (ch *channel) refuseReport(reason string) error {
+	return ch.answerAfterSearch(func(context.Context) error {
+		return &broker.Refusal{Code: fsm.PreconditionFailed, Text: reason}
+	})
 }
 
 // reportedTag returns the state machine's tag for the delivery that a routing key names. A delivery

@@ -10,6 +10,7 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/transport/sqs/message"
 )
 
@@ -74,9 +75,13 @@ func (c *call) receiveMessage(in *receiveRequest) (*receiveResult, error) {
 	c.finish = received.Close
 	out := &receiveResult{Messages: make([]receivedMessage, len(received.Messages))}
 	systemNames := slices.Concat(in.SystemAttributeNames, in.LegacyNames)
+	hasCheckpoints := c.node.FeatureLevel() >= feature.Checkpoints
 	for i := range received.Messages {
 		e := &received.Messages[i]
 		m := message.FromContent(e.Properties, e.Body, &e.Lease)
+		if hasCheckpoints || e.Checkpoint.Value != "" {
+			setCheckpoint(&m, e.Checkpoint)
+		}
 		attributes := message.Select(m.Attributes, in.AttributeNames)
 		out.Messages[i] = receivedMessage{
 			MessageID: m.ID, ReceiptHandle: formatReceipt(e.Lease.Handle), BodyMD5: message.MD5OfBody(m.Body), Body: m.Body,

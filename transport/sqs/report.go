@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/job"
@@ -36,12 +37,18 @@ func (c *call) sendReports(messages []*outgoingMessage) ([]sendOutcome, error) {
 	}
 	outcomes := make([]sendOutcome, len(messages))
 	for i, m := range messages {
-		outcomes[i] = sendOutcome{m.resultWithID(message.NewID()), c.sendReport(m)}
+		result := m.resultWithID(message.NewID()) // while m still has all its attributes
+		outcomes[i] = sendOutcome{result, c.sendReport(m)}
 	}
 	return outcomes, nil
 }
 
 func (c *call) sendReport(m *outgoingMessage) error {
+	level := c.node.FeatureLevel()
+	extras, err := m.takeCheckpoint()
+	if err != nil {
+		return err
+	}
 	report, err := c.parseReport(m)
 	if err != nil {
 		return err
@@ -50,8 +57,16 @@ func (c *call) sendReport(m *outgoingMessage) error {
 	if err != nil {
 		return err
 	}
+	if extras.HasCheckpoint {
+		if reason := fsm.CheckCheckpoint(level, &report.Reported, options, len(extras.Checkpoint)); reason != "" {
+			return newError(codeInvalidParameterValue, "The report is refused: %s.", reason)
+		}
+	}
 	if options.Running {
 		report.Text = text.Cut(m.Body, command.ProgressBytesMax)
+	} else {
+		report.Text = text.Cut(m.Body, command.ReportBytesAt(level))
+		extras.IsCut = command.MarksAsCut(level, len(m.Body))
 	}
 	if report.JobID != "" && options.IsPlainProgress(&report.Reported) {
 		err = c.node.ReportProgress(c.ctx, c.who, report.Queue, report.JobID, report.Text)
@@ -59,23 +74,26 @@ func (c *call) sendReport(m *outgoingMessage) error {
 	}
 	_, err = c.node.Request(c.ctx, c.who, func(ref command.Ref, request uint64) command.Command {
 		report.Ref, report.Request = ref, request
-		if options != (command.ReportOptions{}) {
-			return &command.ExtendedReportRequest{ReportRequest: *report, ReportOptions: options}
+		extended := command.ExtendedReportRequest{ReportRequest: *report, ReportOptions: options}
+		switch {
+		case extras.NeedsLongReport(&report.Reported):
+			return &command.LongReportRequest{ExtendedReportRequest: extended, ReportExtras: extras}
+		case options != (command.ReportOptions{}):
+			return &extended
 		}
 		return report
 	})
 	return c.explainJobRefusal(err, report.Queue, codeReceiptHandleIsInvalid)
 }
 
-// parseReport converts a message to a command. Unlike the body of a message, the text may be empty
-// and may have any characters, because a worker does not control the texts of its errors.
+// parseReport converts a message to a command that has no text yet. It does not validate the body,
+// because a worker does not control the texts of its errors.
 func (c *call) parseReport(m *outgoingMessage) (*command.ReportRequest, error) {
 	err := message.ValidateAttributes(m.Attributes)
 	if err != nil {
 		return nil, newError(codeInvalidParameterValue, "%s", sentence(err.Error()))
 	}
 	report := new(command.ReportRequest)
-	report.Text = text.Cut(m.Body, command.ReportBytesMax)
 	report.JobID = string(job.CutName([]byte(m.reportAttribute(reportJobID))))
 	report.Type = string(job.CutName([]byte(m.reportAttribute(reportJobType))))
 	report.Failed, err = m.reportFlag(reportFailed)

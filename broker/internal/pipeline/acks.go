@@ -30,7 +30,8 @@ func onlyAcks(commands []byte) bool {
 		switch command.KindOf(commands) {
 		case command.KindAck, command.KindNack, command.KindNackBecause, command.KindGrant, command.KindRenew,
 			command.KindReceive, command.KindSettle, command.KindExtend, command.KindReport, command.KindReportRequest,
-			command.KindExtendedReport, command.KindExtendedReportRequest, command.KindRenewJobs:
+			command.KindExtendedReport, command.KindExtendedReportRequest, command.KindRenewJobs,
+			command.KindLongReport, command.KindLongReportRequest:
 			_, commands, ok = command.Next(commands)
 		default:
 			return false

@@ -29,6 +29,7 @@ const (
 	DeduplicationIDs
 	Batches
 	Transactions
+	Checkpoints
 
 	CategoryCount
 )
@@ -38,14 +39,16 @@ func (c Category) String() string {
 	return [CategoryCount]string{
 		"queues", "partitions", "exchanges", "bindings", "policies", "parameters", "schedules", "feeds",
 		"consumers", "groups", "offsets", "producers", "deduplication_ids", "batches", "transactions",
+		"checkpoints",
 	}[c]
 }
 
 // Consumers and each category after it have a reserve, which they may use even if others have
 // filled the quota. A virtual host with too many bindings can therefore still publish and consume.
-// The reserves together are as large as the quota.
+// The reserves together are about as large as the quota. Their size must not change when a category
+// is added, because released feature levels depend on it.
 const (
-	reserveDivisor  = int64(CategoryCount - Consumers)
+	reserveDivisor  = 7
 	reserveBytesMin = 64 << 10
 )
 

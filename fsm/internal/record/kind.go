@@ -40,6 +40,7 @@ const (
 	KindBatch
 	KindDebouncedJob
 	KindTransactionalID
+	KindAttachment
 
 	KindEnd // follows the last kind
 )

@@ -365,7 +365,7 @@ func TestMetadataQuota(t *testing.T) {
 				n.reopen()
 				job := n.publish("")
 				job.RoutingKey = []byte("q")
-				n.mustAccept(job)
+				n.mustAccept(&command.PurgeQueue{Ref: n.channel, Name: "q"}, job) // Checkpoints need jobs.
 				if q, _ := d.state.Queue(n.vhost, "q"); q.Ready != 1 {
 					t.Errorf("virtual host %s has %d messages after a publish, want 1", n.vhost, q.Ready)
 				}
@@ -560,7 +560,7 @@ func TestEstimatesOfMetadataNeverChange(t *testing.T) {
 	}
 	n.mustAccept(&command.Consume{Ref: n.channel, Queue: "q", Tag: "c"}, &command.SetQos{Ref: n.channel, Count: 1},
 		&command.Consume{Ref: n.channel, Queue: "t", Tag: "s", Arguments: table("x-stream-partition", int32(0)).Append(nil)})
-	if got, want := fmt.Sprint(n.metadata()), "[124076 147456 30993 67765 145529 265 4071 32768 7173 2182 4707 2318 384 3072 771]"; got != want {
+	if got, want := fmt.Sprint(n.metadata()), "[124076 147456 30993 67765 145529 265 4071 32768 7173 2182 4707 2318 384 3072 771 1256]"; got != want {
 		t.Errorf("the estimates are %s, want %s", got, want)
 	}
 }

@@ -3,6 +3,7 @@ package fsm
 import (
 	"math"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -73,8 +74,9 @@ type arrival struct {
 	queues []*queue // includes streams
 	delay  delayPlan
 
-	dedup     dedupRequest
-	series    arrivalSeries
+	dedup  dedupRequest
+	series arrivalSeries
+	arrivalKeys
 	earlier   *admittedEarlier // nil unless the command has other messages
 	overlay   *txOverlay       // set for causeTransaction
 	overtakes bool             // admitting it would overtake postponed messages of its source
@@ -91,8 +93,16 @@ type arrival struct {
 	duplicateID     bool     // the exchange already has the deduplication ID
 	duplicateQueues int      // number of queues that already have it
 	duplicateIn     []*queue // those queues
+	heldIn          []*queue // queues in which another job holds the unique key
 
 	first newPlace // set by enqueue
+}
+
+// arrivalKeys holds what an arrival's job keys ask for; see publish_keys.go.
+type arrivalKeys struct {
+	unique      *uniqueKey         // nil if it has none
+	ownDebounce arguments.Debounce // takes the place of its queues' settings
+	hasRequest  bool               // it has an idempotency key
 }
 
 // dedupRequest is the deduplication ID of a publish. It is the zero value if neither the exchange
@@ -109,6 +119,7 @@ type admittedEarlier struct {
 	usage            Usage // usage of the admitted messages that are not enqueued yet
 	streamBytes      int64 // bytes that those messages add to streams
 	extraStreamBytes int64 // see streamCopies; includes those that are enqueued
+	keys             keyCounts
 }
 
 // admit decides whether a message may enter its destinations, and reports whether it may. Its
@@ -122,6 +133,7 @@ func (s *State) admit(a *arrival) bool {
 	case causeTransaction:
 		a.decide(a.overlay.admit(a))
 	case causeCommit:
+		dropHeldKeys(s, a)
 		s.dropDuplicates(a)
 		a.verdict = verdictAdmitted
 	case causeTrace:
@@ -161,9 +173,17 @@ func (s *State) admitPublish(a *arrival) *refusal {
 		}
 	}
 	// Duplicates come first, because a full queue must confirm a message that it already has.
+	if a.unique != nil {
+		dropHeldKeys(s, a)
+	}
 	cacheFull, r := s.checkDuplicates(a)
 	if r != nil || a.duplicateID {
 		return r
+	}
+	if a.hasKeys() {
+		if r := checkRoomForKeys(s, a); r != nil {
+			return r
+		}
 	}
 	if a.vhost.quotas.limitsStorage() {
 		// A full queue counts too, because it may dead-letter what it refuses.

@@ -126,7 +126,7 @@ func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFi
 	place := store.Placement{Priority: q.args.ClampPriority(a.priority), ExpiresMillis: s.expiryMillis(q.args.MessageTTL, &a.enqueueOptions)}
 	delayMillis := a.waitMillis(&s.env, q)
 	var l link
-	if a.links.link != 0 || q.args.Debounce.On() {
+	if a.links.link != 0 || q.args.Debounce.On() || a.ownDebounce.On() {
 		l, delayMillis = linkArrival(s, q, a, &place, delayMillis)
 	}
 	if delayMillis > 0 {
@@ -169,6 +169,9 @@ func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFi
 	}
 	if a.sourceEntry != 0 {
 		inheritAttachments(s, gen, e, a.sourceEntry)
+	}
+	if a.unique != nil {
+		holdKey(s, q, a.unique, s.store.Info(e).ID, l)
 	}
 	if a.flags&fromDeadLetter != 0 || a.source != 0 || a.imported {
 		gen.historyIndex = s.index

@@ -11,7 +11,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/batch"
-	"github.com/triagemq/triagemq/fsm/internal/debounce"
+	"github.com/triagemq/triagemq/fsm/internal/jobkey"
 )
 
 // This file has the cases of longestEntries for batches and debounced jobs.
@@ -48,7 +48,7 @@ func (l *entryTimer) sealedBatches(n int) {
 // mostLinks creates as many batches and debounced jobs as a virtual host may have.
 func (l *entryTimer) mostLinks() {
 	l.sealedBatches(batch.PerVHostMax)
-	l.prepare(debounce.PerVHostMax, numberedDebouncedJob)
+	l.prepare(jobkey.PerVHostMax, numberedDebouncedJob)
 }
 
 // requireReadyCount finishes the work that is due, and fails unless a queue then has n messages.
@@ -91,9 +91,9 @@ func (l *entryTimer) timeOutAndForgetBatches() {
 
 func (l *entryTimer) endManyQuietPeriods() {
 	l.linkQueues()
-	l.prepare(debounce.PerVHostMax, numberedDebouncedJob)
+	l.prepare(jobkey.PerVHostMax, numberedDebouncedJob)
 	l.nowMillis += linkWaitMillis
-	l.requireReadyCount("q2", debounce.PerVHostMax)
+	l.requireReadyCount("q2", jobkey.PerVHostMax)
 }
 
 func (l *entryTimer) purgeManyMembers() {
@@ -111,8 +111,8 @@ func (l *entryTimer) publishCompleteBatches() {
 
 func (l *entryTimer) replaceManyJobs() {
 	l.linkQueues()
-	l.prepare(debounce.PerVHostMax, numberedDebouncedJob)
-	l.fill(func(i int) command.Command { return numberedDebouncedJob(i * 7919 % debounce.PerVHostMax) })
+	l.prepare(jobkey.PerVHostMax, numberedDebouncedJob)
+	l.fill(func(i int) command.Command { return numberedDebouncedJob(i * 7919 % jobkey.PerVHostMax) })
 }
 
 func (l *entryTimer) deleteVHostWithLinks() {

@@ -265,7 +265,7 @@ func addMember(s *State, ses *session, plan *publishPlan, name []byte) {
 	if plan.routed == 0 {
 		failed, reason = 1, dropUnroutable // A missing binding must not look like success.
 	}
-	if duplicates := countForeignDuplicates(s, plan, name); duplicates > 0 {
+	if duplicates := countForeignDuplicates(s, plan, name) + countForeignHolders(s, plan, name); duplicates > 0 {
 		failed, reason = failed+duplicates, dropDuplicate
 	}
 	if failed == 0 && !plan.isQueued() {

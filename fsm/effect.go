@@ -116,9 +116,11 @@ type Effect struct {
 	Lease   Lease
 	Outcome LeaseOutcome
 	Receipt Receipt
-	Start   StreamStart
-	Group   *GroupReply // for the reply to a request about a consumer group
-	Topic   *TopicReply
+	// Duplicate is set for Sent. For a DuplicateJob, Text is the original's ID if that is known.
+	Duplicate DuplicateKind
+	Start     StreamStart
+	Group     *GroupReply // for the reply to a request about a consumer group
+	Topic     *TopicReply
 
 	Seq       uint64
 	MarkIndex uint64

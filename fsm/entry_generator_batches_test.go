@@ -93,5 +93,24 @@ func (g *entryGenerator) linkHeaders() (t content.Table) {
 	if g.chance("malformed", 2) {
 		t = t.With(oneOf(g, []string{content.HeaderBatch, content.HeaderBatchTimeout, content.HeaderDebounceID}), true)
 	}
+	if g.state.env.Level >= feature.JobKeys {
+		t = g.addJobKeys(t)
+	}
+	return t
+}
+
+func (g *entryGenerator) addJobKeys(t content.Table) content.Table {
+	if g.chance("idempotency key", 30) {
+		t = t.With(content.HeaderIdempotencyKey, int32(g.n("request", 0, 4)))
+	}
+	_, isDebounced := t.Get(content.HeaderDebounceID)
+	_, isCompletionJob := t.Get(content.HeaderAfterBatch)
+	switch {
+	case isCompletionJob:
+	case isDebounced && g.chance("own period", 30):
+		t = t.With(content.HeaderDebounceFor, oneOf(g, []int32{300, 60_000})).With(content.HeaderDebounceMax, oneOf(g, []any{nil, "1000"}))
+	case !isDebounced && g.chance("unique key", 60):
+		t = t.With(content.HeaderUniqueKey, oneOf(g, []string{"u", "u", "v"}))
+	}
 	return t
 }

@@ -53,6 +53,7 @@ func cancelJob(s *State, ses *session, e store.Entry, isBound bool) command.Canc
 		return command.CancelMissed
 	case info.Held:
 		s.running.Cancel(ses.vhost.name, info.Hold.Delivery, ses.User)
+		s.unique.Forget(info.ID)
 		freeRunningID(s, s.generations[info.Queue], &info)
 		watchJob(s, ses.vhost, e) // so that the cancellation also covers a retry
 		return command.CancelMarked

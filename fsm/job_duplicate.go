@@ -17,6 +17,7 @@ import (
 type duplicate struct {
 	content *store.Content
 	reason  string
+	key     []byte // the idempotency key or unique key that is the reason, or nil
 	// originalID is the MessageId that an SQS or SNS client has received instead of the message's
 	// own, or zero.
 	originalID job.UUID
@@ -84,6 +85,10 @@ func (d *duplicate) event() job.Event {
 	event.Identity.Scan(d.content.Properties)
 	if d.originalID != (job.UUID{}) {
 		event.MessageID = d.originalID.AppendTo(nil)
+	}
+	if d.key != nil {
+		event.Text = job.CutName(d.key)
+		return event
 	}
 	header := content.HeaderDeduplication
 	switch d.reason {

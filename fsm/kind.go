@@ -87,6 +87,7 @@ var (
 		debouncedJobKind,
 		transactionalIDKind,
 		attachmentKind,
+		uniqueJobKind,
 	}
 )
 

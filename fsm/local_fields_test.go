@@ -77,8 +77,8 @@ var localFields = map[string]localField{
 	// These lead from a package below internal to the rest of the state, which is compared itself.
 	"batch.Table.env":                  {},
 	"batch.Table.host":                 {},
-	"debounce.Table.env":               {},
-	"debounce.Table.host":              {},
+	"jobkey.Table.env":                 {},
+	"jobkey.Table.host":                {},
 	"running.Table.env":                {},
 	"running.Table.host":               {},
 	"parameter.Table.env":              {},

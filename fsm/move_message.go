@@ -52,6 +52,7 @@ type movedMessage struct {
 	// state before the move that is undone.
 	batchState batch.State
 	links      arrivalLinks // set by linkMoved
+	unique     *uniqueKey   // the same
 
 	arrival arrival // set by State.admitMoved
 }

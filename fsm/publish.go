@@ -16,6 +16,9 @@ type validatedPublish struct {
 	sequence          Sequence // the producer's sequence number; Number is 0 if there is none
 	due               dueTime
 	id                dedupID
+	keys              *jobKeys // nil if it has none
+	requestID         dedupID  // valid if it has an idempotency key
+	isRepeated        bool     // that key was used before, so the message is only confirmed
 	isCompletionJob   bool
 	deduplicated      bool // the exchange or a queue deduplicates, so id is valid
 	duplicateSequence bool // the sequence was applied before, so the message is only confirmed
@@ -96,7 +99,12 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 	if plan.delay.invalid != "" {
 		return refuse(PreconditionFailed, "%s", plan.delay.invalid)
 	}
-	if found.Batch {
+	if found.Keys {
+		if r := planJobKeys(s, v, c.RoutingKey, plan, found); r != nil {
+			return r
+		}
+	}
+	if found.Batch && !plan.isRepeated {
 		invalid, full := planBatches(s, v, plan, found, o)
 		if invalid != nil {
 			return invalid
@@ -120,6 +128,9 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 		return o.validatePublish(v, &c.Publish, plan)
 	}
 	plan.describe(causePublish, v, &c.Publish)
+	if plan.isRepeated {
+		return nil
+	}
 	if !s.admit(&plan.arrival) {
 		s.reportLimit(v, &plan.content, 1, plan.refusal)
 		return plan.refuse(&c.Publish, plan.refusal.Code, plan.refusal.Text)
@@ -131,7 +142,7 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 	if c.Confirm != 0 {
 		plan.nackCode, plan.nackReason = ResourceError, reason
 		// A nack means that the message is in none of its queues.
-		plan.queues, plan.delay.exchanges, plan.duplicateQueues = nil, nil, 0
+		plan.queues, plan.delay.exchanges, plan.duplicateQueues, plan.heldIn = nil, nil, 0, nil
 	}
 	return nil
 }
@@ -141,6 +152,9 @@ func (plan *publishPlan) describe(cause arrivalCause, v *vhost, c *command.Publi
 	plan.cause, plan.vhost, plan.published = cause, v, true
 	plan.dueTimes = arrivalDue{applies: true, ownMillis: plan.due.millis, isRelative: plan.due.relative}
 	plan.content = store.Content{Exchange: c.Exchange, RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
+	if plan.keys != nil {
+		plan.describeKeys()
+	}
 	if !plan.deduplicated {
 		return
 	}
@@ -178,12 +192,14 @@ func (plan *publishPlan) refuse(c *command.Publish, code Code, reason string) *r
 func (s *State) publish(ch *channel, c *scannedPublish, plan *publishPlan) {
 	v := ch.session.vhost
 	taken := true
-	if plan.duplicateSequence || plan.duplicateID || plan.nackReason != "" && len(plan.full) == 0 {
+	if plan.duplicateSequence || plan.duplicateID || plan.isRepeated || plan.nackReason != "" && len(plan.full) == 0 {
 		s.confirmPublish(ch, &c.Publish, plan)
 	} else {
 		taken = s.enqueuePublish(ch, &c.Publish, &c.found, plan)
 	}
-	if plan.duplicateID {
+	if plan.isRepeated && !plan.duplicateSequence {
+		dropRepeated(s, plan)
+	} else if plan.duplicateID {
 		s.removals[dropDuplicate]++
 		recordExchangeDuplicate(s, &c.Publish, plan)
 		if c.found.Batch && !plan.duplicateSequence && plan.isQueued() {
@@ -220,6 +236,12 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 	if plan.sequence.Number != 0 {
 		m.Properties = s.router.withoutSequence(m.Properties)
 	}
+	if plan.keys != nil {
+		m.Properties = content.AppendWithoutKeys(nil, m.Properties)
+	}
+	if found.Checkpoint && s.env.Level >= feature.Checkpoints { // It was copied from another job.
+		m.Properties = content.AppendWithoutCheckpoint(nil, m.Properties)
+	}
 	m.Properties = plan.due.makeAbsolute(m.Properties)
 	if found.History {
 		m.Properties = s.withoutForgedHeaders(ch.session, m.Properties)
@@ -242,6 +264,9 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 		s.removals[dropDuplicate] += uint64(plan.duplicateQueues)
 		recordQueueDuplicates(s, plan)
 	}
+	if len(plan.heldIn) > 0 {
+		dropUniqueDuplicates(s, plan)
+	}
 	plan.priority, plan.ttlMillis, plan.flags, plan.imported = c.Priority, ttlOf(found), plan.cc.flags, found.History
 	plan.jobType = found.Type
 	plan.receipt.Sequence = s.messageID(s.ordinal+1, 0)
@@ -250,7 +275,10 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 		s.deadLetterRefused(plan.full, m, plan.nackReason != "")
 	}
 	s.confirmPublish(ch, c, plan)
-	taken = plan.copies()+plan.duplicateQueues > 0 || plan.routed == 0 && !c.Mandatory
+	taken = plan.copies()+plan.duplicateQueues+len(plan.heldIn) > 0 || plan.routed == 0 && !c.Mandatory
+	if plan.hasRequest && taken && plan.routed > 0 {
+		rememberRequest(s, plan.vhost, plan.requestID, plan.receipt)
+	}
 	if taken && plan.deduplicated && !plan.isCanceled {
 		s.recordID(plan, c.Properties)
 	}

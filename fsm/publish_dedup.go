@@ -82,7 +82,7 @@ type idWindow struct {
 
 	serial   uint64
 	vhost    *vhost
-	owner    uint64            // serial of the exchange or queue
+	owner    uint64            // serial of the exchange, queue or virtual host
 	expiries map[dedupID]int64 // by ID, in virtual Unix milliseconds
 	peak     idPeak
 	order    []expiringID // sorted by expiry time
@@ -168,15 +168,7 @@ func (w *idWindow) add(r expiringID, receipt Receipt) {
 // expireIDs removes expired IDs until the log entry's budget for bulk work is spent.
 func (s *State) expireIDs(w *idWindow) {
 	for ; s.env.Budget > 0 && len(w.order) > 0 && w.order[0].untilMillis <= s.env.ExpiryMillis(); s.env.Budget-- {
-		first := w.order[0]
-		w.total.Sub(w.sum(0))
-		w.vhost.meter.Add(kernel.DeduplicationIDs, -dedupIDBytes)
-		if w.expiries[first.id] == first.untilMillis { // otherwise it was freed or added again
-			delete(w.expiries, first.id)
-		}
-		if w.order = w.order[1:]; w.KeepsReceipts {
-			w.receipts = w.receipts[1:]
-		}
+		w.removeOldest()
 	}
 	if len(w.order) == 0 {
 		w.order, w.receipts = nil, nil
@@ -185,6 +177,19 @@ func (s *State) expireIDs(w *idWindow) {
 		w.expiries, w.order, w.receipts = compactMap(w.expiries), slices.Clone(w.order), slices.Clone(w.receipts)
 	}
 	s.env.MarkDirty(w)
+}
+
+func (w *idWindow) removeOldest() {
+	first := w.order[0]
+	w.total.Sub(w.sum(0))
+	w.vhost.meter.Add(kernel.DeduplicationIDs, -dedupIDBytes)
+	if w.expiries[first.id] == first.untilMillis { // otherwise it was freed or added again
+		delete(w.expiries, first.id)
+	}
+	w.order = w.order[1:]
+	if w.KeepsReceipts {
+		w.receipts = w.receipts[1:]
+	}
 }
 
 // idPeak is the largest size that a map of IDs has had since it was allocated. Go maps never
@@ -251,6 +256,9 @@ func (r *restorer) idWindow() {
 	r.Kind(record.KindIDWindow)
 	serial, owner, deadline := r.Serial(), r.Serial(), r.Int()
 	w := r.s.windowOf(owner)
+	if w == nil && r.Level >= feature.JobKeys {
+		w = placeholderForRequests(r.s, owner)
+	}
 	if r.Err != nil || w == nil || w.serial != 0 {
 		r.Fail(record.ErrReference)
 		return
@@ -272,7 +280,7 @@ func (r *restorer) idWindow() {
 	r.s.env.MarkDirty(w)
 }
 
-// windowOf returns the window of the exchange or queue with the given serial, or nil.
+// windowOf returns the window of the exchange, queue or virtual host with a serial, or nil.
 func (s *State) windowOf(owner uint64) *idWindow {
 	t := s.targets[route.Dest(owner)]
 	switch {
@@ -280,6 +288,9 @@ func (s *State) windowOf(owner uint64) *idWindow {
 		return t.exchange.ids
 	case t.queue != nil:
 		return t.queue.ids
+	}
+	if v := vhostWithSerial(s, owner); v != nil {
+		return v.requests
 	}
 	return nil
 }
@@ -294,6 +305,11 @@ func (all *allObjects) idWindows() (windows []*idWindow) {
 	for _, q := range all.queues {
 		if q.ids != nil {
 			windows = append(windows, q.ids)
+		}
+	}
+	for _, v := range all.vhosts {
+		if v.requests != nil {
+			windows = append(windows, v.requests)
 		}
 	}
 	return kernel.SortBySerial(windows)

@@ -25,6 +25,13 @@ type Receipt struct {
 	Sequence store.ID
 }
 
+// sendResult is what became of an entry that was not refused.
+type sendResult struct {
+	Receipt
+	duplicate  DuplicateKind
+	originalID string // the job that holds the entry's unique key, if it has an ID
+}
+
 // sendMessagesMax is the maximum number of messages that one Send may enqueue, counting each
 // message once per queue.
 const sendMessagesMax = 20_000
@@ -59,13 +66,14 @@ func (s *State) send(ses *session, c *command.Send) (Effect, *refusal) {
 		entry := &c.Entries[i]
 		before := admittedEarlier{extraStreamBytes: plan.earlier.extraStreamBytes}
 		plan.earlier = before // the earlier entries have been enqueued
-		receipt, r := s.sendEntry(&plan, entry, plan.queues[:len(entry.Copies)])
+		result, r := s.sendEntry(&plan, entry, plan.queues[:len(entry.Copies)])
 		if r != nil {
 			plan.earlier = before
 		}
 		plan.queues = plan.queues[len(entry.Copies):]
 		if e := s.effectFor(ses); e != nil {
-			e.Kind, e.Ref, e.Command, e.Confirm, e.Receipt = Sent, c.Ref, command.KindSend, c.Request, receipt
+			e.Kind, e.Ref, e.Command, e.Confirm = Sent, c.Ref, command.KindSend, c.Request
+			e.Receipt, e.Duplicate, e.Text = result.Receipt, result.duplicate, result.originalID
 			if r != nil {
 				e.Code, e.Text = r.Code, r.Text
 			}
@@ -184,20 +192,31 @@ type plannedCopy struct {
 
 // sendEntry enqueues all copies of an entry, or none if one of its queues refuses it. queues has
 // the destinations of each copy.
-func (s *State) sendEntry(plan *sendPlan, entry *command.SendEntry, queues [][]*queue) (Receipt, *refusal) {
+func (s *State) sendEntry(plan *sendPlan, entry *command.SendEntry, queues [][]*queue) (sendResult, *refusal) {
 	s.env.Work += workSendEntry
 	if plan.exchange != nil {
-		return s.sendToTopic(plan, entry, queues)
+		receipt, r := s.sendToTopic(plan, entry, queues)
+		return sendResult{Receipt: receipt}, r
 	}
 	var one plannedCopy
 	if r := s.planCopy(plan, entry, &entry.Copies[0], queues[0], &one); r != nil {
-		return Receipt{}, r
+		return sendResult{}, r
 	}
-	s.enqueuePublish(plan.channel, &one.Publish, &one.found, &one.plan)
-	if q := queues[0][0]; one.plan.duplicateQueues > 0 {
-		return s.receiptOf(q.ids, q.scopedID(one.plan.id, one.Properties), one.plan.receipt), nil
+	p, q := &one.plan, queues[0][0]
+	if p.isRepeated {
+		dropRepeated(s, p)
+		return sendResult{Receipt: s.receiptOf(q.vhost.requests, p.requestID, p.receipt), duplicate: RepeatedKey}, nil
 	}
-	return one.plan.receipt, nil
+	s.enqueuePublish(plan.channel, &one.Publish, &one.found, p)
+	switch {
+	case len(p.heldIn) > 0:
+		holder, _ := holderOf(s, q, p.unique)
+		return sendResult{Receipt: p.receipt, duplicate: DuplicateJob, originalID: holder.JobID}, nil
+	case p.duplicateQueues > 0:
+		original := s.receiptOf(q.ids, q.scopedID(p.id, one.Properties), p.receipt)
+		return sendResult{Receipt: original, duplicate: DuplicateJob}, nil
+	}
+	return sendResult{Receipt: p.receipt}, nil
 }
 
 func (s *State) sendToTopic(plan *sendPlan, entry *command.SendEntry, queues [][]*queue) (Receipt, *refusal) {
@@ -231,6 +250,11 @@ func (s *State) sendToTopic(plan *sendPlan, entry *command.SendEntry, queues [][
 		s.env.Work += workSendEntry
 		if r := s.planCopy(plan, entry, &entry.Copies[i], queues[i], &copies[i]); r != nil {
 			return Receipt{}, r
+		}
+		if p := &copies[i].plan; p.isRepeated {
+			p.queues = slices.Concat(queues...)
+			dropRepeated(s, p)
+			return s.receiptOf(x.vhost.requests, p.requestID, receipt), nil
 		}
 		// Planning the next copy may overwrite the router's buffers.
 		copies[i].plan.queues = slices.Clone(copies[i].plan.queues)
@@ -282,6 +306,15 @@ func (s *State) planCopy(plan *sendPlan, entry *command.SendEntry, c *command.Se
 	p.ownDelay, p.ownDelayMillis = entry.DelayMillis != command.QueueDelay, entry.DelayMillis
 	if fault := p.readDueTime(&s.env, &into.found); fault != "" {
 		return refuseJobHeader(s.env.Level, fault)
+	}
+	if into.found.Keys {
+		if r := planJobKeys(s, plan.channel.session.vhost, into.RoutingKey, p, &into.found); r != nil {
+			return r
+		}
+	}
+	if p.isRepeated {
+		p.describe(causeSend, plan.channel.session.vhost, &into.Publish)
+		return nil
 	}
 	if r := checkSentJob(s, plan.channel.session.vhost, entry, into); r != nil {
 		return r

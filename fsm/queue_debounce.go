@@ -3,18 +3,19 @@ package fsm
 import (
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
-	"github.com/triagemq/triagemq/fsm/internal/debounce"
+	"github.com/triagemq/triagemq/fsm/internal/jobkey"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 	"github.com/triagemq/triagemq/fsm/internal/record"
 	"github.com/triagemq/triagemq/fsm/job"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
-// In a queue with the policy debounce, a new job with x-debounce-id waits for a quiet period, and
-// replaces the job with the same ID that is still in that wait. A job that has become ready is
-// never replaced, so neither is a running one or a retry.
+// A new job with x-debounce-id waits for a quiet period, if it or its queue names one. It replaces
+// the job with the same ID that is still in that wait. A job that has become ready is never
+// replaced, so neither is a running one or a retry.
 
 var debouncedJobKind = objectKind{
 	record: record.KindDebouncedJob, level: feature.Level6,
@@ -36,13 +37,13 @@ var debouncedJobKind = objectKind{
 		}
 	},
 	limits: func(s *State) []fixedLimit {
-		limit := kernel.SharedLimit{VHost: debounce.PerVHostMax}
+		limit := kernel.SharedLimit{VHost: jobkey.PerVHostMax}
 		return []fixedLimit{{"debounced_jobs", limit, func(v *vhost) int { return s.debounced.CountIn(v.name) }}}
 	},
 }
 
 func lostDebouncedJobs(s *State) []store.ID {
-	return s.debounced.Missing(func(j debounce.Job) bool {
+	return s.debounced.Missing(func(j jobkey.Job) bool {
 		_, e := findQueued(s, j.Generation, j.ID)
 		return e != 0 && linkOf(s, e)&linkDebounced != 0 && s.store.Info(e).Delayed
 	})
@@ -65,9 +66,9 @@ func checkDebounceID(level uint32, queues []*queue, headers []byte) *refusal {
 // debounceKey returns the series of an arrival in a queue. ok is true only if the arrival is
 // debounced. A job is debounced only if it is new, or comes out of the delayed exchange to which it
 // was sent.
-func debounceKey(s *State, q *queue, a *arrival) (key debounce.Key, ok bool) {
+func debounceKey(s *State, q *queue, a *arrival) (key jobkey.Key, ok bool) {
 	isDue := (a.cause == causeTimer || a.cause == causeEarlyRelease) && a.flags&fromDeadLetter == 0
-	if !q.args.Debounce.On() || !a.published && !isDue || a.links.link&linkCompletes != 0 {
+	if !a.debounceIn(q).On() || !a.published && !isDue || a.links.link&linkCompletes != 0 {
 		return key, false
 	}
 	if q.vhost.hasPlainHeaders(s.env.Level) {
@@ -77,7 +78,15 @@ func debounceKey(s *State, q *queue, a *arrival) (key debounce.Key, ok bool) {
 		id, _ := nameHeader(headersOf(a.content.Properties), content.HeaderDebounceID)
 		a.series = arrivalSeries{isRead: true, exists: len(id) > 0, hash: hashID(id)}
 	}
-	return debounce.Key{Queue: q.serial, Hash: a.series.hash}, a.series.exists
+	return jobkey.Key{Queue: q.serial, Hash: a.series.hash}, a.series.exists
+}
+
+// debounceIn returns the settings with which an arrival is debounced in a queue.
+func (a *arrival) debounceIn(q *queue) *arguments.Debounce {
+	if a.ownDebounce.On() {
+		return &a.ownDebounce
+	}
+	return &q.args.Debounce
 }
 
 // arrivalSeries caches an arrival's x-debounce-id, so that the headers are read only once.
@@ -88,13 +97,13 @@ type arrivalSeries struct {
 
 // predecessor is the job that the debounce table holds for a series.
 type predecessor struct {
-	debounce.Job
+	jobkey.Job
 	generation  *generation
 	entry       store.Entry // 0 if there is none
 	replaceable bool
 }
 
-func findPredecessor(s *State, key debounce.Key) (p predecessor) {
+func findPredecessor(s *State, key jobkey.Key) (p predecessor) {
 	var ok bool
 	if p.Job, ok = s.debounced.Get(key); !ok {
 		return p
@@ -129,9 +138,9 @@ func replacedUsage(s *State, a *arrival) (usage Usage) {
 // debounceArrival replaces the predecessor of the copy that the caller is about to push to a queue.
 // member is the copy's link to its batch, or 0. It returns the flag to add to that link, and how
 // long the copy waits.
-func debounceArrival(s *State, q *queue, a *arrival, key debounce.Key, member link) (flag link, waitMillis int64) {
+func debounceArrival(s *State, q *queue, a *arrival, key jobkey.Key, member link) (flag link, waitMillis int64) {
 	s.env.Work += workDebounce + len(a.content.Properties)/propertyBytesPerWork
-	next := debounce.Job{Generation: q.newest().serial, FirstMillis: s.env.NowMillis}
+	next := jobkey.Job{Generation: q.newest().serial, FirstMillis: s.env.NowMillis}
 	switch p := findPredecessor(s, key); {
 	case p.replaceable:
 		next.FirstMillis = p.FirstMillis
@@ -144,7 +153,7 @@ func debounceArrival(s *State, q *queue, a *arrival, key debounce.Key, member li
 	default:
 		s.debounced.Forget(p.ID)
 	}
-	settings := &q.args.Debounce
+	settings := a.debounceIn(q)
 	waitMillis = settings.QuietMillis
 	if settings.MaxMillis != 0 {
 		waitMillis = min(waitMillis, settings.MaxMillis-(s.env.NowMillis-next.FirstMillis))

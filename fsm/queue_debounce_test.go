@@ -8,7 +8,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
-	"github.com/triagemq/triagemq/fsm/internal/debounce"
+	"github.com/triagemq/triagemq/fsm/internal/jobkey"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -194,8 +194,8 @@ func TestDebounceSparesAJobThatOnlyAwaitsALaterEntry(t *testing.T) {
 func TestJobsBeyondTheDebounceLimitOnlyWait(t *testing.T) {
 	d := withBatchQueues(newLevel6Driver(t))
 	d.debounce(1000, 0)
-	for i := range uint64(debounce.PerVHostMax - 1) {
-		d.state.debounced.Add("/", debounce.Key{Queue: i}, debounce.Job{ID: store.ID{Index: 1<<40 + i}})
+	for i := range uint64(jobkey.PerVHostMax - 1) {
+		d.state.debounced.Add("/", jobkey.Key{Queue: i}, jobkey.Job{ID: store.ID{Index: 1<<40 + i}})
 	}
 	beyond := jobWithHeaders("q", "beyond", content.HeaderDebounceID, "8")
 	d.apply(seriesJob("a"), beyond, beyond, seriesJob("b"))
@@ -209,7 +209,7 @@ func TestJobsBeyondTheDebounceLimitOnlyWait(t *testing.T) {
 	if got := strings.Join(replaceable, " "); got != "b" {
 		t.Errorf("IsDebounced() is true for %q, want only b", got)
 	}
-	if got := d.limit("debounced_jobs", "/"); got.Used != debounce.PerVHostMax || got.Limit != debounce.PerVHostMax {
+	if got := d.limit("debounced_jobs", "/"); got.Used != jobkey.PerVHostMax || got.Limit != jobkey.PerVHostMax {
 		t.Errorf("the limit is %+v, want it reached", got)
 	}
 }

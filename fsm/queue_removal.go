@@ -101,6 +101,9 @@ func (s *State) remove(gen *generation, e store.Entry, d departure) {
 	if hasAttachments(s) {
 		detachAll(s, gen, e)
 	}
+	if !s.unique.IsEmpty() {
+		s.unique.Forget(s.store.Info(e).ID)
+	}
 	s.removals[reason]++
 	s.countDrop(gen.queue, reason)
 	s.unblock(gen.queue)

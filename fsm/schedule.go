@@ -70,6 +70,10 @@ func outcomeOfPlan(plan *publishPlan, routingKey []byte, v *vhost) (outcome RunO
 		return RunQueueFull, queueLabel(plan.full[0].name, v) + " is at one of its limits and refused the message"
 	case plan.duplicateID || plan.routed > 0 && plan.duplicateQueues == plan.routed:
 		return RunDuplicate, "an earlier message has the same " + content.HeaderDeduplication
+	case plan.routed > 0 && len(plan.heldIn) == plan.routed:
+		return RunDuplicate, "a queued job has the same " + content.HeaderUniqueKey
+	case plan.isRepeated:
+		return RunDuplicate, "an earlier message has the same " + content.HeaderIdempotencyKey
 	case plan.routed == 0:
 		return RunUnroutable, noRoute(plan.exchange, routingKey, v).Text
 	}

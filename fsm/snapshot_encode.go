@@ -42,6 +42,7 @@ func (s *State) encodeObjects(dst []byte, all *allObjects) (objects []byte, ids 
 
 // allObjects lists the objects of all virtual hosts and origins. Each list is sorted by serial.
 type allObjects struct {
+	vhosts    []*vhost
 	sessions  []*session
 	exchanges []*exchange
 	queues    []*queue
@@ -55,7 +56,8 @@ func (s *State) collectObjects() (all allObjects) {
 	for _, o := range s.origins {
 		all.sessions = append(all.sessions, kernel.BySerial(o.sessions)...)
 	}
-	for _, v := range kernel.BySerial(s.vhosts) {
+	all.vhosts = kernel.BySerial(s.vhosts)
+	for _, v := range all.vhosts {
 		all.exchanges = append(all.exchanges, kernel.BySerial(v.exchanges)...)
 		all.queues = append(all.queues, kernel.BySerial(v.queues)...)
 	}

@@ -8,11 +8,12 @@ import (
 	"github.com/triagemq/triagemq/fsm/internal/auth"
 	"github.com/triagemq/triagemq/fsm/internal/batch"
 	"github.com/triagemq/triagemq/fsm/internal/consumergroup"
-	"github.com/triagemq/triagemq/fsm/internal/debounce"
 	"github.com/triagemq/triagemq/fsm/internal/feed"
+	"github.com/triagemq/triagemq/fsm/internal/jobkey"
 	"github.com/triagemq/triagemq/fsm/internal/kafkaproducer"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 	"github.com/triagemq/triagemq/fsm/internal/parameter"
+	"github.com/triagemq/triagemq/fsm/internal/record"
 	"github.com/triagemq/triagemq/fsm/internal/running"
 	"github.com/triagemq/triagemq/fsm/internal/schedule"
 	"github.com/triagemq/triagemq/fsm/internal/transaction"
@@ -93,7 +94,8 @@ type State struct {
 	transactions   transaction.Table
 	running        running.Table
 	batches        batch.Table
-	debounced      debounce.Table
+	debounced      jobkey.Table
+	unique         jobkey.Table
 	continuations  []*continuation // bulk work left for later entries, oldest first
 	store          *store.Store
 
@@ -153,6 +155,8 @@ type limits struct {
 	auditBytes      int // budget for changes in the audit log
 	signOutsPerUser int // ended browser sessions that are remembered individually
 	reports         int // waiting reports in each list of a virtual host
+	requests        int // idempotency keys of a virtual host
+	uniqueJobs      int // jobs with a unique key in a virtual host
 	partitions      int // streams and partitions above which no topic is created or grows
 	vhostPartitions int // the same for one virtual host
 }
@@ -165,6 +169,7 @@ func defaultLimits() limits {
 	return limits{
 		bulkBudget: 10_000, work: workMax, deadQueueMessages: 100_000, producers: 100_000,
 		movesRunning: 10, movesKept: 100, auditBytes: 2 << 20, signOutsPerUser: 100, reports: 10_000,
+		requests: 500_000, uniqueJobs: jobkey.PerVHostMax,
 		partitions: 10_000, vhostPartitions: 5000,
 	}
 }
@@ -204,7 +209,8 @@ func newEmpty(o Options) *State {
 	s.feeds = feed.NewTable(&s.env, (*host)(s), &s.users, &s.limits.work)
 	s.running = running.NewTable(&s.env, (*host)(s))
 	s.batches = batch.NewTable(&s.env, (*host)(s))
-	s.debounced = debounce.NewTable(&s.env, (*host)(s))
+	s.debounced = jobkey.NewTable(&s.env, (*host)(s), record.KindDebouncedJob)
+	s.unique = jobkey.NewTable(&s.env, (*host)(s), record.KindUniqueJob)
 	s.router.init()
 	s.streams.writer.Sink = o.Streams
 	return s

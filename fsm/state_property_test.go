@@ -160,7 +160,7 @@ func (g *entryGenerator) probeCommand(o command.Origin) command.Command {
 }
 
 // testLimits are low enough for random entries to reach them.
-var testLimits = limits{bulkBudget: 2, work: workMax, deadQueueMessages: 2, producers: 3, movesRunning: 2, movesKept: 3, auditBytes: 200, signOutsPerUser: 1, reports: 2, partitions: 6, vhostPartitions: 6}
+var testLimits = limits{bulkBudget: 2, work: workMax, deadQueueMessages: 2, producers: 3, movesRunning: 2, movesKept: 3, auditBytes: 200, signOutsPerUser: 1, reports: 2, requests: 4, uniqueJobs: 3, partitions: 6, vhostPartitions: 6}
 
 // testReplica is a single State with testLimits that checks its invariants after every entry and
 // records its effects as text.

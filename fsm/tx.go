@@ -186,5 +186,6 @@ func (s *State) rerouteTxPublish(ch *channel, c *command.Publish, plan *publishP
 		return
 	}
 	s.routePublish(v, c, plan)
+	plan.isRepeated = plan.isRepeated || plan.hasRequest && hasRequest(s, v, plan.requestID)
 	s.admit(&plan.arrival)
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
-	"github.com/triagemq/triagemq/fsm/internal/debounce"
+	"github.com/triagemq/triagemq/fsm/internal/jobkey"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -49,7 +49,7 @@ type txOverlay struct {
 	newIDs       int                 // in all windows
 	deltas       map[uint64]*txDelta // by serial of the exchange or queue
 	// replaceable maps each debounce series in the transaction to the usage of its waiting job.
-	replaceable map[debounce.Key]Usage
+	replaceable map[jobkey.Key]Usage
 }
 
 // txRules selects how a transaction is validated. The rules depend on the feature level, because
@@ -127,7 +127,7 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 	plan.describe(causeTransaction, v, c)
 	x := plan.dedup.exchange
 	plan.duplicateID = o.state.checksIDsAt(x) && (x.ids.has(plan.id, o.state.env.NowMillis) || o.delta(x.serial).ids[plan.id] > 0)
-	taken := plan.duplicateID || plan.routed > 0 || !c.Mandatory || o.reachesDeadQueue(v, c, plan)
+	taken := plan.duplicateID || plan.isRepeated || plan.routed > 0 || !c.Mandatory || o.reachesDeadQueue(v, c, plan)
 	if !taken && o.requireRoute {
 		o.state.reportLoss(v, unroutableLoss(v, plan.exchange, &plan.content, o.publishes))
 		return noRoute(plan.exchange, c.RoutingKey, v)
@@ -135,7 +135,7 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 	if taken && plan.sequence.Number != 0 {
 		o.recordSequence(&plan.sequence)
 	}
-	if plan.duplicateID || !taken {
+	if plan.duplicateID || plan.isRepeated || !taken {
 		return nil
 	}
 	plan.overlay, plan.earlier = o, &o.earlier
@@ -166,6 +166,11 @@ func (o *txOverlay) checkLimits(a *arrival) *refusal {
 	if x := a.dedup.exchange; o.state.checksIDsAt(x) && !o.addID(x.serial, a.dedup.id, x.ids, 0, x.ids.Size) {
 		return refuse(PreconditionFailed, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.Deduplication))
 	}
+	if a.hasKeys() { // A duplicate counts too, because only the execution finds it.
+		if r := checkRoomForKeys(o.state, a); r != nil {
+			return asChannelError(r)
+		}
+	}
 	o.copies += len(a.queues)
 	if r := o.state.checkTxCopies(o.copies); r != nil {
 		return r
@@ -184,10 +189,7 @@ func (o *txOverlay) checkQuota() *refusal {
 		return r
 	}
 	if r := o.state.batches.CheckRoom(v.name, len(o.newBatches)); r != nil {
-		if r.Code == ResourceError { // In AMQP, this code would close the whole connection.
-			r.Code = PreconditionFailed
-		}
-		return r
+		return asChannelError(r)
 	}
 	if v.checkQuota(change) == nil {
 		return nil
@@ -195,6 +197,14 @@ func (o *txOverlay) checkQuota() *refusal {
 	o.resolvePending()
 	change.Sub(o.acked)
 	return o.state.checkClientQuota(v, change)
+}
+
+// asChannelError replaces a code that would close the whole connection in AMQP.
+func asChannelError(r *refusal) *refusal {
+	if r.Code == ResourceError {
+		r.Code = PreconditionFailed
+	}
+	return r
 }
 
 // reachesDeadQueue reports whether a message that is unroutable now will go to DeadQueue, because
@@ -225,7 +235,7 @@ func (o *txOverlay) enqueue(q *queue, a *arrival, finder *keyFinder) *refusal {
 	}
 	o.earlier.usage.Add(c.Usage())
 	if key, ok := debounceKey(o.state, q, a); ok {
-		o.replacePredecessor(q, key, c.Usage())
+		o.replacePredecessor(q, key, a)
 	}
 	if q.args.Overflow == arguments.DropHead || !q.args.Limited() && !q.rejectsByKey() || o.state.diverged {
 		return nil
@@ -238,21 +248,21 @@ func (o *txOverlay) enqueue(q *queue, a *arrival, finder *keyFinder) *refusal {
 	return o.checkLength(q, c, takesRoom, finder)
 }
 
-// replacePredecessor mirrors debounceArrival for the quotas. usage is that of the new job.
-func (o *txOverlay) replacePredecessor(q *queue, key debounce.Key, usage Usage) {
-	s := o.state
+// replacePredecessor mirrors debounceArrival for the quotas.
+func (o *txOverlay) replacePredecessor(q *queue, key jobkey.Key, a *arrival) {
+	s, usage := o.state, a.content.Usage()
 	replaced, continued := o.replaceable[key]
 	if p := findPredecessor(s, key); p.replaceable && !continued {
 		replaced = s.store.UsageOf(s.store.Info(p.entry).Message)
-		if longest := q.args.Debounce.MaxMillis; longest != 0 && s.env.NowMillis-p.FirstMillis >= longest {
+		if longest := a.debounceIn(q).MaxMillis; longest != 0 && s.env.NowMillis-p.FirstMillis >= longest {
 			usage = Usage{} // The new job does not wait, so nothing replaces it.
 		}
 	}
-	if replaced == (Usage{}) && s.debounced.CountIn(q.vhost.name)+len(o.replaceable) >= debounce.PerVHostMax {
+	if replaced == (Usage{}) && s.debounced.CountIn(q.vhost.name)+len(o.replaceable) >= jobkey.PerVHostMax {
 		return
 	}
 	if o.replaceable == nil {
-		o.replaceable = map[debounce.Key]Usage{}
+		o.replaceable = map[jobkey.Key]Usage{}
 	}
 	o.replaceable[key] = usage
 	o.earlier.usage.Sub(replaced)

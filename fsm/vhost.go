@@ -31,6 +31,7 @@ type vhost struct {
 	jobs                          jobRecords
 	reports                       reportTable
 	attachments                   attachmentTables
+	requests                      *idWindow // idempotency keys; nil until the first one
 	batchProducers                kafkaproducer.List
 
 	trace *exchange // the trace exchange, or nil while tracing is off (derived)
@@ -136,6 +137,7 @@ func (s *State) deleteVHost(c *command.DeleteVHost) *refusal {
 			s.dropExchange(x)
 		}
 	}
+	s.closeWindow(v.requests)
 	s.dropJobStream(v)
 	s.releaseOrphans(v)
 	s.dropKinds(v, false)

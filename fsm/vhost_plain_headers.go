@@ -7,9 +7,9 @@ import (
 	"github.com/triagemq/triagemq/fsm/feature"
 )
 
-// The job headers are those for due times, batches, debouncing and attempts. A program may have
-// used their names for something else before the broker gave them a meaning. Its virtual host can
-// turn them off, and the broker then neither reads nor writes them.
+// The job headers are those for due times, batches, debouncing, job keys and attempts. A program
+// may have used their names for something else before the broker gave them a meaning. Its virtual
+// host can turn them off, and the broker then neither reads nor writes them.
 
 // JobHeadersComponent and JobHeadersParameter name the runtime parameter that turns off the job
 // headers of a virtual host when its value is false.
@@ -50,7 +50,7 @@ func FilterHeaders(path content.Path, headers content.Table, arePlain bool) cont
 
 func isJobHeader(name string) bool {
 	const classes = content.ClassDueTime | content.ClassBatch | content.ClassOutcome |
-		content.ClassDebounce | content.ClassAttempt
+		content.ClassDebounce | content.ClassKey | content.ClassAttempt
 	return classes.Has(name) || name == content.HeaderRetriesLeft
 }
 
@@ -82,7 +82,7 @@ func (v *vhost) hasPlainHeaders(level uint32) bool {
 // maskJobHeaders hides the job headers of a message from apply, if they are turned off.
 func (v *vhost) maskJobHeaders(level uint32, found *content.Summary) {
 	if v.hasPlainHeaders(level) {
-		found.Due, found.Batch, found.Completion, found.Debounce = false, false, false, false
+		found.Due, found.Batch, found.Completion, found.Debounce, found.Keys = false, false, false, false, false
 	}
 }
 

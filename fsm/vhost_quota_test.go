@@ -10,7 +10,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
-	"github.com/triagemq/triagemq/fsm/internal/debounce"
+	"github.com/triagemq/triagemq/fsm/internal/jobkey"
 	"github.com/triagemq/triagemq/fsm/internal/record"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -126,8 +126,8 @@ func TestTransactionCountsTheDebouncedJobsThatItReplaces(t *testing.T) {
 			definition := table("debounce", int32(1000), "debounce-max", int32(2000)).Append(nil)
 			d.apply(&command.PutPolicy{VHost: "/", Name: "p", Pattern: "^q$", Definition: definition},
 				publishWithHeaders("q", table(content.HeaderDebounceID, "a", content.HeaderRunIn, int32(60_000))))
-			for i := uint64(1); c.tableFull && i < debounce.PerVHostMax; i++ {
-				d.state.debounced.Add("/", debounce.Key{Queue: 1000 + i}, debounce.Job{ID: store.ID{Index: 1000 + i}})
+			for i := uint64(1); c.tableFull && i < jobkey.PerVHostMax; i++ {
+				d.state.debounced.Add("/", jobkey.Key{Queue: 1000 + i}, jobkey.Job{ID: store.ID{Index: 1000 + i}})
 			}
 			d.setQuota(command.QuotaMessages, 1+c.room)
 			d.advance(c.waitMillis)

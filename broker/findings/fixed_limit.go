@@ -51,6 +51,9 @@ var fixedLimits = map[string]fixedLimit{
 	"checkpoint_bytes": {
 		subject: "the checkpoints of jobs", refused: "new and larger checkpoints", category: "checkpoints", isSize: true,
 	},
+	"unique_jobs": {
+		subject: "jobs with a unique key", refused: "further jobs with a unique key", category: "unique_jobs", stopsPublishers: true,
+	},
 	"debounced_jobs": {
 		subject: "debounced jobs that can be replaced", refused: "replacements of further jobs", category: "debounced_jobs",
 	},

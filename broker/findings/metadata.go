@@ -31,10 +31,11 @@ var remedies = map[string]remedy{
 	"offsets":    {"delete the consumer groups and the consumer names of streams that are no longer used", "group list"},
 	"producers": {"let clients keep their producers instead of creating one for each task. While there are many, " +
 		"the broker forgets a producer 15 minutes after its last message", ""},
-	"deduplication_ids": {"use a shorter deduplication window, or send fewer messages with deduplication IDs", ""},
+	"deduplication_ids": {"use a shorter deduplication window, or send fewer messages with deduplication IDs or idempotency keys", ""},
 
 	"batches":        {"seal the batches that are left open, or use fewer and larger ones", "batch list"},
 	"checkpoints":    {"replay or delete the dead letters, which keep their checkpoints, or let workers store smaller ones", ""},
+	"unique_jobs":    {"add workers, or give a unique key only to the jobs that need one", ""},
 	"debounced_jobs": {"use a shorter debounce period, or fewer different debounce IDs", ""},
 	"transactions": {"let Kafka producers keep their transactional IDs when they restart, and commit more often. " +
 		"The broker forgets an ID seven days after its last transaction", "transaction list"},

@@ -116,6 +116,20 @@ func (v Value) Decode() any {
 // publishing (HeaderProducerID, HeaderProducerEpoch and HeaderProducerSeq). The properties must be
 // valid and must have headers. It allocates only to grow dst.
 func AppendWithoutSequence(dst, properties []byte) []byte {
+	return appendWithout(dst, properties, specialSequence)
+}
+
+// AppendWithoutKeys is like AppendWithoutSequence for the headers of ClassKey.
+func AppendWithoutKeys(dst, properties []byte) []byte {
+	return appendWithout(dst, properties, specialKeys)
+}
+
+// AppendWithoutCheckpoint is like AppendWithoutSequence for HeaderCheckpoint.
+func AppendWithoutCheckpoint(dst, properties []byte) []byte {
+	return appendWithout(dst, properties, specialCheckpoint)
+}
+
+func appendWithout(dst, properties []byte, removed specialHeaders) []byte {
 	r := reader{rest: properties}
 	flags, err := r.flags()
 	// Skip the properties that precede the headers.
@@ -134,7 +148,7 @@ func AppendWithoutSequence(dst, properties []byte) []byte {
 		if name, err = body.short(); err == nil {
 			err = body.skipValue(1)
 		}
-		if classifyHeader(name)&specialSequence == 0 {
+		if classifyHeader(name)&removed == 0 {
 			dst = append(dst, field[:len(field)-len(body.rest)]...)
 		}
 	}

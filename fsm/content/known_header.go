@@ -27,6 +27,7 @@ const (
 	ClassSource                                // The broker says which of its features made a message.
 	ClassSQS                                   // The broker stores a part of an SQS message.
 	ClassKafka                                 // The broker stores a part of a Kafka record.
+	ClassKey                                   // The publisher prevents a second job in any queue.
 
 	classEnd
 )
@@ -47,6 +48,10 @@ var knownHeaders = [...]knownHeader{
 	{HeaderProducerSeq, ClassSequence},
 	{HeaderDeduplication, ClassDeduplication},
 	{HeaderDebounceID, ClassDebounce},
+	{HeaderIdempotencyKey, ClassKey},
+	{HeaderUniqueKey, ClassKey},
+	{HeaderDebounceFor, ClassKey},
+	{HeaderDebounceMax, ClassKey},
 	{HeaderRunIn, ClassDueTime},
 	{HeaderRunAt, ClassDueTime},
 	{"x-delay", ClassExchangeDelay},
@@ -64,6 +69,7 @@ var knownHeaders = [...]knownHeader{
 	{"x-acquired-count", ClassDelivery},
 	{"x-fencing-token", ClassDelivery},
 	{"x-broker-id", ClassDelivery},
+	{HeaderCheckpoint, ClassDelivery},
 	{"x-death", ClassDeath},
 	{"x-failure-reason", ClassDeath},
 	{"x-first-death-*", ClassDeath},

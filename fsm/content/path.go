@@ -52,27 +52,27 @@ var pathRules = [pathCount]pathRule{
 	// Apply uses this rule, so it can change only with a feature level.
 	PathChange: {
 		excluded: ClassRouting | ClassSequence | classesPast,
-		passed:   classesIdentity | classesWait | ClassBatch | ClassDelivery | classesDescriptive | classesProtocol,
+		passed:   ClassKey | classesIdentity | classesWait | ClassBatch | ClassDelivery | classesDescriptive | classesProtocol,
 	},
 	// This rule decodes stored messages, so it cannot change for a released header.
 	PathSQS: {
 		excluded:     ClassRouting | ClassSequence | ClassDeduplication | ClassExchangeDelay | ClassDelivery | classesPast | ClassSQS,
-		passed:       ClassDebounce | ClassDueTime | ClassBatch | classesDescriptive | ClassKafka,
+		passed:       ClassKey | ClassDebounce | ClassDueTime | ClassBatch | classesDescriptive | ClassKafka,
 		alsoExcluded: []string{"x-producer-*", "x-group-id"},
-		alsoPassed:   []string{HeaderRetriesLeft, "x-broker-id"},
+		alsoPassed:   []string{HeaderRetriesLeft, "x-broker-id", HeaderCheckpoint},
 	},
 	// A producer must not set what the broker writes or routes by, because a feed turns its record
 	// into a job.
 	PathKafka: {
 		excluded:     ClassRouting | ClassSequence | ClassDelivery | classesPast | classesProtocol,
-		passed:       classesIdentity | classesWait | ClassBatch | classesDescriptive,
+		passed:       ClassKey | classesIdentity | classesWait | ClassBatch | classesDescriptive,
 		alsoExcluded: []string{"x-producer-*", "x-stream-offset", "x-feed"},
 		alsoPassed:   []string{"timestamp_in_ms", "x-amzn-trace-id"},
 	},
 	// A producer must not use the permissions of the feed's owner to route a job or to forge its
 	// history. The feed writes its own headers afterward.
 	PathFeed: {
-		excluded: ClassRouting | ClassSequence | ClassDelivery | classesPast,
+		excluded: ClassRouting | ClassSequence | ClassKey | ClassDelivery | classesPast,
 		passed:   classesIdentity | classesWait | ClassBatch | classesDescriptive | classesProtocol,
 		alsoExcluded: []string{
 			HeaderSQSSender, HeaderSQSCopy, "x-feed", "x-feed-passes", "x-feed-origin",
@@ -82,27 +82,27 @@ var pathRules = [pathCount]pathRule{
 	// The next two copies must not go to other queues, wait, be dropped as duplicates, be counted
 	// in a batch again or replace a newer job.
 	PathRunAgain: {
-		excluded: ClassRouting | ClassSequence | classesIdentity | ClassDueTime | ClassBatch | ClassDelivery | classesPast,
+		excluded: ClassRouting | ClassSequence | ClassKey | classesIdentity | ClassDueTime | ClassBatch | ClassDelivery | classesPast,
 		passed:   ClassExchangeDelay | classesDescriptive | classesProtocol,
 	},
 	PathStreamCopy: {
-		excluded: ClassRouting | ClassSequence | classesIdentity | ClassDueTime | ClassBatch | ClassDelivery,
+		excluded: ClassRouting | ClassSequence | ClassKey | classesIdentity | ClassDueTime | ClassBatch | ClassDelivery,
 		passed:   ClassExchangeDelay | classesPast | classesDescriptive | classesProtocol,
 	},
 	// The other members of a batch may have finished already, and imported jobs must not replace
 	// one another. The importer itself sets a deduplication ID aside if the queue would use it.
 	PathImport: {
-		excluded: ClassRouting | ClassSequence | ClassDebounce | ClassBatch | ClassDelivery,
+		excluded: ClassRouting | ClassSequence | ClassKey | ClassDebounce | ClassBatch | ClassDelivery,
 		passed:   ClassDeduplication | classesWait | classesPast | classesDescriptive | classesProtocol,
 	},
 	// With a sequence number, the broker would confirm a copy without enqueuing it. Other brokers
 	// leave the number on the messages of our client.
 	PathJSON: {
 		excluded: ClassSequence | ClassDelivery,
-		passed:   ClassRouting | classesIdentity | classesWait | ClassBatch | classesPast | classesDescriptive | classesProtocol,
+		passed:   ClassRouting | ClassKey | classesIdentity | classesWait | ClassBatch | classesPast | classesDescriptive | classesProtocol,
 	},
 	PathListedJSON: {
-		excluded: ClassSequence | ClassDelivery | ClassDebounce | ClassBatch,
+		excluded: ClassSequence | ClassKey | ClassDelivery | ClassDebounce | ClassBatch,
 		passed:   ClassRouting | ClassDeduplication | classesWait | classesPast | classesDescriptive | classesProtocol,
 	},
 }

@@ -48,9 +48,10 @@ func TestScanAgreesWithTheTable(t *testing.T) {
 	groups := map[HeaderClass]specialHeaders{
 		ClassRouting: specialCopies, ClassSequence: specialSequence, ClassDeduplication: specialDeduplication,
 		ClassDebounce: specialDebounce, ClassDueTime: specialDue, ClassBatch: specialBatch, ClassHistory: specialHistory,
+		ClassKey: specialKeys,
 	}
 	for _, row := range knownHeaders {
-		got := classifyHeader([]byte(row.pattern)) &^ (specialCompletion | specialSQSSender)
+		got := classifyHeader([]byte(row.pattern)) &^ (specialCompletion | specialSQSSender | specialCheckpoint)
 		if got != groups[row.class] {
 			t.Errorf("Scan puts %s into the group %b, want %b", row.pattern, got, groups[row.class])
 		}
@@ -126,6 +127,7 @@ func headersText(t *testing.T) string {
 		ClassSequence:      "Publisher | [Publish exactly once](amqp.md#publishing-exactly-once).",
 		ClassDeduplication: "Publisher | [Drop a duplicate job](../jobs/unique.md).",
 		ClassDebounce:      "Publisher | [Replace a waiting job](../jobs/unique.md#debounce-a-burst-of-jobs).",
+		ClassKey:           "Publisher | Make a [repeated request](../jobs/idempotency.md#repeat-an-enqueue-safely) harmless, or make a job [unique or debounced](../jobs/unique.md). They are removed before delivery.",
 		ClassDueTime:       "Publisher | [Run a job later](../jobs/run-later.md).",
 		ClassExchangeDelay: "Publisher | Wait in a [delayed exchange](amqp.md#delayed-exchanges).",
 		ClassBatch:         "Publisher | Join a [batch](../jobs/batches.md), or wait for one.",

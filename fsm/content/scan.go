@@ -22,6 +22,8 @@ type Summary struct {
 	Batch         bool // HeaderBatch, or HeaderAfterBatch or one of its options
 	Completion    bool // HeaderAfterBatch or one of its options
 	Debounce      bool // HeaderDebounceID
+	Keys          bool // any header of ClassKey
+	Checkpoint    bool // HeaderCheckpoint
 }
 
 // These headers record where a message has been. A publisher may not forge them.
@@ -67,6 +69,8 @@ const (
 	specialBatch
 	specialCompletion
 	specialDebounce
+	specialKeys
+	specialCheckpoint
 )
 
 // classifyHeader returns the group of a header name, or 0. It runs for every header. The compiler
@@ -91,6 +95,10 @@ func classifyHeader(name []byte) specialHeaders {
 		return specialBatch | specialCompletion
 	case HeaderDebounceID:
 		return specialDebounce
+	case HeaderIdempotencyKey, HeaderUniqueKey, HeaderDebounceFor, HeaderDebounceMax:
+		return specialKeys
+	case HeaderCheckpoint:
+		return specialCheckpoint
 	}
 	return 0
 }
@@ -143,6 +151,7 @@ func (s *Summary) scan(bit uint16, r *reader) (err error) {
 		s.History, s.SQSSender = found&specialHistory != 0, found&specialSQSSender != 0
 		s.Due, s.Debounce = found&specialDue != 0, found&specialDebounce != 0
 		s.Batch, s.Completion = found&specialBatch != 0, found&specialCompletion != 0
+		s.Keys, s.Checkpoint = found&specialKeys != 0, found&specialCheckpoint != 0
 		s.Headers = table[:len(table)-len(r.rest)]
 	case HasDeliveryMode:
 		_, err = r.uint8()

@@ -40,6 +40,9 @@ const (
 	ReasonDeduplication = "deduplication"  // Text is the deduplication ID
 	ReasonCompletionJob = "completion_job" // Text is the batch, which was already sealed
 	ReasonCanceled      = "canceled"       // Text is the batch, or empty for the retry of a job
+
+	ReasonIdempotencyKey = "idempotency_key" // Text is the key
+	ReasonUniqueKey      = "unique_key"      // Text is the key
 )
 
 // These outcomes apply to all jobs of a queue.

@@ -54,6 +54,8 @@ func (c *connection) checkJobHeaders(found *content.Summary) *exception {
 	level := c.server.broker.FeatureLevel()
 	var reason string
 	switch {
+	case found.Keys:
+		reason = fsm.JobKeysEarly(level)
 	case found.Due:
 		reason = fsm.DueTimeEarly(level)
 	case found.Batch:

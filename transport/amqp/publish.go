@@ -152,7 +152,7 @@ func (ch *channel) checkHeader(header *wire.ContentHeader) *exception {
 			return exc
 		}
 	}
-	if summary.Due || summary.Batch || summary.Debounce {
+	if summary.Due || summary.Batch || summary.Debounce || summary.Keys {
 		if exc := c.checkJobHeaders(&summary); exc != nil {
 			return exc
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/triagemq/triagemq/transport/sqs/message"
 )
 
-// Some attributes make a message wait, add it to a batch, or debounce it. They become headers like
-// any others, and the state machine validates them.
+// Some attributes make a message wait, add it to a batch, debounce it or give it a key. They become
+// headers like any others, and the state machine validates them.
 
 func hasAttribute(attributes map[string]message.Attribute, class content.HeaderClass) bool {
 	for name := range attributes {
@@ -24,7 +24,7 @@ func hasAttribute(attributes map[string]message.Attribute, class content.HeaderC
 
 // jobAttributes returns the attributes on which the state machine acts.
 func (c *call) jobAttributes(attributes map[string]message.Attribute) map[string]message.Attribute {
-	const classes = content.ClassDueTime | content.ClassBatch | content.ClassDebounce
+	const classes = content.ClassDueTime | content.ClassBatch | content.ClassDebounce | content.ClassKey
 	if !hasAttribute(attributes, classes) || c.hasPlainHeaders() {
 		return nil
 	}
@@ -39,17 +39,20 @@ func (c *call) hasPlainHeaders() (plain bool) {
 	return plain
 }
 
-// checkJobAttributes refuses a message with a due time or a batch if the feature level is too low
-// to support it.
+// checkJobAttributes refuses a message with a due time, a batch or a key if the feature level is
+// too low to support it.
 func (c *call) checkJobAttributes(attributes map[string]message.Attribute) error {
-	var dueReason, batchReason string
+	var dueReason, batchReason, keyReason string
 	if hasAttribute(attributes, content.ClassDueTime) {
 		dueReason = fsm.DueTimeEarly(c.node.FeatureLevel())
 	}
 	if hasAttribute(attributes, content.ClassBatch) {
 		batchReason = fsm.BatchEarly(c.node.FeatureLevel())
 	}
-	if reason := cmp.Or(dueReason, batchReason); reason != "" && !c.hasPlainHeaders() {
+	if hasAttribute(attributes, content.ClassKey) {
+		keyReason = fsm.JobKeysEarly(c.node.FeatureLevel())
+	}
+	if reason := cmp.Or(dueReason, batchReason, keyReason); reason != "" && !c.hasPlainHeaders() {
 		return &broker.Refusal{Code: fsm.NotYet, Text: reason + fsm.JobHeadersAdvice}
 	}
 	return nil

@@ -207,7 +207,11 @@ func (c *call) submitSend(b *sendBatch, messages []*outgoingMessage) error {
 			o.err = &broker.Refusal{Code: sent.Code, Text: sent.Text}
 			continue
 		}
-		o.result = m.resultWithID(message.ID(sent.Receipt.MessageID))
+		id, isOriginal := message.ParseID(sent.Text) // of the job that holds its unique key
+		if !isOriginal {
+			id = sent.Receipt.MessageID
+		}
+		o.result = m.resultWithID(id)
 		if b.settings.fifo {
 			o.result.SequenceNumber = fsm.SequenceOfMessage(sent.Receipt.Sequence)
 		}

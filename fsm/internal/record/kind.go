@@ -41,6 +41,7 @@ const (
 	KindDebouncedJob
 	KindTransactionalID
 	KindAttachment
+	KindUniqueJob
 
 	KindEnd // follows the last kind
 )

@@ -5,6 +5,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/auth"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 )
@@ -124,6 +125,10 @@ func (t *Table) validatePut(c *command.PutSchedule, scopes string) *kernel.Refus
 	if r := checkDefinition(&c.ScheduleDefinition); r != nil {
 		return r
 	}
+	found, _ := content.Scan(c.Properties) // checkDefinition has validated them.
+	if _, has := content.Find(found.Headers, content.HeaderIdempotencyKey); has && t.env.Level >= feature.JobKeys {
+		return refuseRepeating(content.HeaderIdempotencyKey)
+	}
 	if !c.Imported {
 		if r := t.checkCanRun(t.users.StoredUser(c.VHost, c.Owner), &c.ScheduleDefinition); r != nil {
 			return r
@@ -150,9 +155,13 @@ func checkDefinition(d *command.ScheduleDefinition) *kernel.Refusal {
 	case err != nil:
 		return kernel.Refuse(kernel.PreconditionFailed, "invalid properties: %v", err)
 	case found.Sequence:
-		return kernel.Refuse(kernel.PreconditionFailed, "a schedule cannot have the header %s, because every run after the first would be a duplicate", content.HeaderProducerID)
+		return refuseRepeating(content.HeaderProducerID)
 	}
 	return nil
+}
+
+func refuseRepeating(header string) *kernel.Refusal {
+	return kernel.Refuse(kernel.PreconditionFailed, "a schedule cannot have the header %s, because every run after the first would be a duplicate", header)
 }
 
 func (t *Table) add(sc *schedule) {

@@ -43,13 +43,18 @@ func idOf(lease *fsm.Lease) ID {
 
 // isUUID reports whether text has the form that ID.String returns.
 func isUUID(text string) bool {
-	var id ID
+	_, ok := ParseID(text)
+	return ok
+}
+
+// ParseID is the inverse of ID.String.
+func ParseID(text string) (id ID, ok bool) {
 	digits := strings.ReplaceAll(text, "-", "")
 	if len(digits) != hex.EncodedLen(len(id)) {
-		return false
+		return id, false
 	}
 	_, err := hex.Decode(id[:], []byte(digits))
-	return err == nil && id.String() == text
+	return id, err == nil && id.String() == text
 }
 
 // String returns the usual text form of a UUID.

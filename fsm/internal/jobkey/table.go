@@ -1,9 +1,9 @@
-// Package debounce tracks the waiting jobs that a later job with the same x-debounce-id can
-// replace.
+// Package jobkey maps a key in a queue to the job that has it. One table holds the waiting jobs
+// that a later job with the same debounce ID can replace, and another the jobs with a unique key.
 //
-// A job is in the table only during its first wait in its queue. The table therefore has at most
-// one small record for each queued message, and needs no timers.
-package debounce
+// A job leaves a table when it leaves its queue, at the latest. A table therefore has at most one
+// small record for each queued message, and needs no timers.
+package jobkey
 
 import (
 	"container/list"
@@ -14,35 +14,46 @@ import (
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
-// PerVHostMax limits the number of replaceable jobs in a virtual host. Further jobs wait for their
-// quiet period too, but nothing replaces them.
+// PerVHostMax limits the number of a virtual host's jobs in one table.
 const PerVHostMax = 100_000
 
-// Key identifies a series of jobs that replace one another.
+// Key identifies a series of debounced jobs, or unique work.
 type Key struct {
 	Queue uint64   // the serial of the queue
 	Hash  [16]byte // of the header's value
 }
 
-// Job is the waiting job of a series.
+// Job is the job that has a key.
 type Job struct {
 	Generation  uint64 // the serial of its store.Queue
 	ID          store.ID
-	FirstMillis int64 // when the first job of the series arrived
+	FirstMillis int64 // when the first job of a debounced series arrived
+
+	// These fields are set only for a unique job.
+	JobID string // the ID that the publisher of a duplicate is told
+	Batch uint64 // the serial of the batch of which it is a member, or 0
 }
+
+// These are the optional fields of a job.
+const (
+	fieldJobID record.Tag = 25
+	fieldBatch record.Tag = 26
+)
 
 type entry struct {
 	kernel.DigestState
 	Job
+	kind    uint8
 	key     Key
 	vhost   string
 	element *list.Element // in Table.order
 }
 
-// Table holds the waiting jobs of all virtual hosts.
+// Table holds the jobs of all virtual hosts.
 type Table struct {
 	env  *kernel.Env
 	host kernel.VHosts
+	kind uint8 // of its records
 
 	byKey  map[Key]*entry
 	byID   map[store.ID]*entry
@@ -50,12 +61,26 @@ type Table struct {
 	order  list.List      // in order of arrival, so that a snapshot need not sort the jobs
 }
 
-// NewTable returns an empty table.
-func NewTable(env *kernel.Env, host kernel.VHosts) Table {
-	return Table{env: env, host: host, byKey: map[Key]*entry{}, byID: map[store.ID]*entry{}, counts: map[string]int{}}
+// NewTable returns an empty table, whose records in a snapshot have the given kind.
+func NewTable(env *kernel.Env, host kernel.VHosts, kind uint8) Table {
+	return Table{
+		env: env, host: host, kind: kind,
+		byKey: map[Key]*entry{}, byID: map[store.ID]*entry{}, counts: map[string]int{},
+	}
 }
 
-// Get returns the waiting job of a series.
+// IsEmpty reports whether the table has no jobs.
+func (t *Table) IsEmpty() bool { return len(t.byID) == 0 }
+
+// Of returns the job with the given ID, and its key.
+func (t *Table) Of(id store.ID) (key Key, j Job, ok bool) {
+	if e := t.byID[id]; e != nil {
+		return e.key, e.Job, true
+	}
+	return key, j, false
+}
+
+// Get returns the job that has a key.
 func (t *Table) Get(key Key) (j Job, ok bool) {
 	if e := t.byKey[key]; e != nil {
 		return e.Job, true
@@ -66,12 +91,12 @@ func (t *Table) Get(key Key) (j Job, ok bool) {
 // CountIn returns the number of a virtual host's jobs.
 func (t *Table) CountIn(vhost string) int { return t.counts[vhost] }
 
-// Add records the waiting job of a series that has none, and reports whether there was room.
+// Add records a job whose key no other job has, and reports whether there was room.
 func (t *Table) Add(vhost string, key Key, j Job) bool {
 	if t.counts[vhost] >= PerVHostMax {
 		return false
 	}
-	e := &entry{Job: j, key: key, vhost: vhost}
+	e := &entry{Job: j, kind: t.kind, key: key, vhost: vhost}
 	t.byKey[key], t.byID[j.ID] = e, e
 	e.element = t.order.PushBack(e)
 	t.counts[vhost]++
@@ -104,10 +129,10 @@ func (t *Table) DropVHost(vhost string) {
 	}
 }
 
-// Missing returns the IDs of the jobs for which isWaiting is false.
-func (t *Table) Missing(isWaiting func(Job) bool) (ids []store.ID) {
+// Missing returns the IDs of the jobs for which exists is false.
+func (t *Table) Missing(exists func(Job) bool) (ids []store.ID) {
 	for _, e := range t.all() {
-		if !isWaiting(e.Job) {
+		if !exists(e.Job) {
 			ids = append(ids, e.ID)
 		}
 	}
@@ -138,19 +163,23 @@ func (t *Table) EncodedBytes() int { return 64 * len(t.byID) }
 
 // Encode implements kernel.Object.
 func (e *entry) Encode(dst []byte) []byte {
-	dst = record.PutText(append(dst, record.KindDebouncedJob), e.vhost)
+	dst = record.PutText(append(dst, e.kind), e.vhost)
 	dst = append(record.PutUint(dst, e.key.Queue), e.key.Hash[:]...)
 	dst = record.PutUint(dst, e.Generation)
 	dst = record.PutUint(record.PutUint(dst, e.ID.Index), uint64(e.ID.Ordinal))
-	return record.PutInt(dst, e.FirstMillis)
+	dst = record.PutInt(dst, e.FirstMillis)
+	dst = record.PutField(dst, fieldJobID, []byte(e.JobID))
+	return record.PutUintField(dst, fieldBatch, e.Batch)
 }
 
 // Restore reads a job from a snapshot.
 func (t *Table) Restore(r *record.Reader) {
-	r.Kind(record.KindDebouncedJob)
+	r.Kind(t.kind)
 	vhost, key := kernel.ReadVHost(r, t.host), Key{Queue: r.Serial()}
 	r.Fixed(key.Hash[:])
 	j := Job{Generation: r.Serial(), ID: store.ID{Index: r.Uint(math.MaxUint64), Ordinal: r.Uint32()}, FirstMillis: r.Int()}
+	r.Field(fieldJobID, func() { j.JobID, r.Rest = string(r.Rest), nil })
+	j.Batch = r.UintField(fieldBatch)
 	if r.Err != nil || t.byKey[key] != nil || t.byID[j.ID] != nil || !t.Add(vhost, key, j) {
 		r.Fail(record.ErrReference)
 	}

@@ -1,0 +1,124 @@
+package fsm
+
+import (
+	"encoding/binary"
+
+	"github.com/triagemq/triagemq/fsm/arguments"
+	"github.com/triagemq/triagemq/fsm/internal/kernel"
+	"github.com/triagemq/triagemq/fsm/job"
+)
+
+// A publish that repeats the idempotency key of an earlier one is confirmed and dropped. A virtual
+// host keeps the keys in one idWindow, which it opens for its first key. A key belongs to the
+// address of its publish, so a user cannot suppress the jobs of a queue that they may not write to.
+//
+// Unlike the window of a deduplicating queue, this one forgets its oldest keys when it is crowded.
+// A library sends a key with every job, so it would otherwise be refused for most of a day.
+
+const (
+	// idempotencyMillis is how long a key is kept if the window has room.
+	idempotencyMillis = 24 * 3600_000
+	// idempotencyMillisMin is how long a key is kept in any case. It covers the retries of a
+	// request during a failover.
+	idempotencyMillisMin = 60_000
+)
+
+func requestWindowSettings() arguments.Deduplication {
+	return arguments.Deduplication{On: true, SpanMillis: idempotencyMillis, KeepsReceipts: true}
+}
+
+// requestIDOf combines a key with its address. x is nil for the default exchange. The address has a
+// serial instead of a name, so that a queue that is deleted and declared again starts without keys.
+func requestIDOf(v *vhost, x *exchange, routingKey, key []byte) dedupID {
+	var serial uint64
+	if x != nil {
+		serial = x.serial
+	} else if q := v.queues[string(routingKey)]; q != nil {
+		serial = q.serial
+	}
+	address := binary.BigEndian.AppendUint64(make([]byte, 0, 64), serial)
+	return hashID(key).inGroup(append(address, routingKey...))
+}
+
+// hasRequest reports whether a publish repeats an earlier one. In an offline recovery, none does,
+// because the cluster may have refused the earlier one.
+func hasRequest(s *State, v *vhost, id dedupID) bool {
+	return v.requests != nil && !s.diverged && v.requests.has(id, s.env.NowMillis)
+}
+
+// checkRoomForRequests checks that n more keys fit, if necessary in place of the oldest ones.
+func checkRoomForRequests(s *State, v *vhost, n int) *refusal {
+	missing := n - roomForRequests(s, v, n)
+	if missing == 0 || canForgetRequests(s, v, missing) {
+		return nil
+	}
+	if r := v.checkRoomForIDs(n); r != nil {
+		return r
+	}
+	return refuse(ResourceError, "too many idempotency keys: vhost '%s' has accepted %d within a minute",
+		v.name, s.limits.requests)
+}
+
+// roomForRequests returns how many more keys fit, but at most n.
+func roomForRequests(s *State, v *vhost, n int) int {
+	room := min(n, s.limits.requests)
+	if v.requests != nil {
+		room = min(n, max(s.limits.requests-len(v.requests.order), 0))
+	}
+	return v.meter.Room(kernel.DeduplicationIDs, room*dedupIDBytes) / dedupIDBytes
+}
+
+// canForgetRequests reports whether the oldest n keys are old enough to be forgotten.
+func canForgetRequests(s *State, v *vhost, n int) bool {
+	if v.requests == nil || n > len(v.requests.order) {
+		return false
+	}
+	addedMillis := v.requests.order[n-1].untilMillis - idempotencyMillis
+	return kernel.AddMillis(addedMillis, idempotencyMillisMin) <= s.env.ExpiryMillis()
+}
+
+// rememberRequest adds the key of a publish that has been enqueued. The copies of an SNS message
+// share one key.
+func rememberRequest(s *State, v *vhost, id dedupID, receipt Receipt) {
+	if v.requests == nil {
+		v.requests = s.openWindow(v, v.serial, requestWindowSettings())
+	}
+	w := v.requests
+	if w.has(id, s.env.NowMillis) {
+		return
+	}
+	if roomForRequests(s, v, 1) == 0 && canForgetRequests(s, v, 1) {
+		w.removeOldest()
+	}
+	w.add(expiringID{id: id, untilMillis: w.nextExpiry(&s.env, 0)}, receipt)
+	s.env.ArmExpiry(w, w.order[0].untilMillis)
+	s.env.MarkDirty(w)
+}
+
+// dropRepeated counts and records a publish that repeats a request.
+func dropRepeated(s *State, plan *publishPlan) {
+	s.removals[dropDuplicate]++
+	recordDuplicate(s, plan.queues, duplicate{content: &plan.content, reason: job.ReasonIdempotencyKey, key: plan.keys.idempotency})
+}
+
+// placeholderForRequests gives a virtual host an empty window during a restore. It returns nil if
+// no virtual host has the serial.
+func placeholderForRequests(s *State, serial uint64) *idWindow {
+	v := vhostWithSerial(s, serial)
+	if v == nil {
+		return nil
+	}
+	v.requests = placeholderWindow(v, serial, requestWindowSettings())
+	return v.requests
+}
+
+// vhostWithSerial returns a virtual host, or nil. It is slow, and only for restores and checks.
+func vhostWithSerial(s *State, serial uint64) *vhost {
+	//fsm:unordered serials are unique
+	for _, v := range s.vhosts {
+		if v.serial == serial {
+			return v
+		}
+	}
+	return nil
+}

@@ -196,6 +196,7 @@ func (r *run) detectFeatures(ctx context.Context) error {
 	r.dropScheduling(ctx)
 	r.dropLevel5(ctx)
 	r.dropLevel6(ctx)
+	r.dropLevel7(ctx)
 	return r.dropTriage(ctx)
 }
 
@@ -253,6 +254,16 @@ func (r *run) dropLevel6(ctx context.Context) {
 	}
 	if slices.ContainsFunc(r.Workloads, needsLevel) && r.staysBelowLevel(ctx, feature.Level6) {
 		r.Say("this cluster is below feature level 6, so the cancel, batch, kafka-transform and kafka-table workloads are skipped")
+		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), needsLevel)
+	}
+}
+
+// dropLevel7 leaves out the workloads that use idempotency keys or checkpoints, if the cluster's
+// feature level is too low for them.
+func (r *run) dropLevel7(ctx context.Context) {
+	needsLevel := func(k history.Kind) bool { return k == workload.KindIdempotent || k == history.KindCheckpoint }
+	if slices.ContainsFunc(r.Workloads, needsLevel) && r.staysBelowLevel(ctx, feature.Level7) {
+		r.Say("this cluster is below feature level 7, so the idempotent and checkpoint workloads are skipped")
 		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), needsLevel)
 	}
 }

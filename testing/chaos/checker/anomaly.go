@@ -33,6 +33,9 @@ const (
 	// Renewed means that the broker accepted a progress report that was sent after the job's
 	// cancellation was confirmed.
 	Renewed = "renewed"
+	// Regressed means that a job was delivered without its latest checkpoint, or that an attempt
+	// saved one after it had ended.
+	Regressed = "regressed"
 	// Misreported means that the outcome or the counts of a completion job do not match what
 	// happened to the members of its batch.
 	Misreported = "misreported"

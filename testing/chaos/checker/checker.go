@@ -155,6 +155,8 @@ func forWorkload(w *history.Workload, h *history.Header) []Checker {
 		return append(all, newDeadLetterChecker(w))
 	case history.KindCancel:
 		return append(all, newCancelChecker(w))
+	case history.KindCheckpoint:
+		return append(all, newCheckpointChecker(w))
 	case history.KindBatch:
 		return append(all, newBatchChecker(w))
 	case history.KindDelay:

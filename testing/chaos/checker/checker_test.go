@@ -505,7 +505,7 @@ func TestHistoryPairs(t *testing.T) {
 
 // TestAnomalyKindsHavePairs checks that historyPairs covers the listed kinds of anomalies.
 func TestAnomalyKindsHavePairs(t *testing.T) {
-	for _, kind := range []string{Lost, Phantom, Aborted, Resurrected, Duplicate, Torn, Reordered, Overtaken, Both, Neither, Misreasoned, Early, Nonlinear, Diverged, Hang, Swollen, Overlapped, Overlimit, Overrate, Stuck, Skipped, Miscounted, Exposed, Forked, Gap, Stale, Oversized, Uncanceled, DeadLettered, Renewed, Misreported} {
+	for _, kind := range []string{Lost, Phantom, Aborted, Resurrected, Duplicate, Torn, Reordered, Overtaken, Both, Neither, Misreasoned, Early, Nonlinear, Diverged, Hang, Swollen, Overlapped, Overlimit, Overrate, Stuck, Skipped, Miscounted, Exposed, Forked, Gap, Stale, Oversized, Uncanceled, DeadLettered, Renewed, Regressed, Misreported} {
 		found := false
 		for _, pair := range allHistoryPairs() {
 			found = found || pair.kind == kind

@@ -287,7 +287,7 @@ func TestSchedulingInconclusive(t *testing.T) {
 }
 
 func allHistoryPairs() []historyPair {
-	return slices.Concat(historyPairs, schedulingPairs, sqsPairs, streamPairs, cancelPairs, batchPairs)
+	return slices.Concat(historyPairs, schedulingPairs, sqsPairs, streamPairs, cancelPairs, checkpointPairs, batchPairs)
 }
 
 func TestScheduleAgainstTrueTime(t *testing.T) {

@@ -77,6 +77,11 @@
 //   - progress (ok, fail, info): ID, Queue, Token. A worker reports that it is running the job. A
 //     fail means that the job has been canceled or is not running.
 //
+// In the checkpoint workload, an attempt saves its Token as its checkpoint, and a delivery has the
+// checkpoint that it has received in Count. It has two more operations:
+//   - checkpoint (ok, fail, info): ID, Queue, Token. A running attempt saves its checkpoint.
+//   - overwrite (ok, fail, info): ID, Queue, Token. An attempt does so after its nack.
+//
 // In the batch workload, a publish has Batch if the job is a member, and Completes if it is a
 // completion job. The completion job of a nested batch has both. Only completion jobs are published
 // more than once, and their deliveries have BatchEnd.
@@ -164,6 +169,8 @@
 //     for its end, and one for each earlier attempt.
 //   - cancel: Like dead, unless the job is canceled. It is then not dispatched again, and does not
 //     reach Queues[1].
+//   - checkpoint: The message is acknowledged in Queues[0]. Each of its deliveries has the latest
+//     checkpoint that was confirmed, or a later one.
 //   - batch: Like dead. A completion job is enqueued once, after all members of its batch have been
 //     acknowledged or rejected in Queues[0], and carries their counts.
 //   - kafka: The message is appended once to one of Streams, in its producer's order. A consumer

@@ -76,6 +76,8 @@ const (
 	KindCancel Kind = "cancel"
 	KindBatch  Kind = "batch"
 
+	KindCheckpoint Kind = "checkpoint"
+
 	KindKafka     Kind = "kafka"
 	KindTransform Kind = "kafka-transform"
 	KindTable     Kind = "kafka-table"

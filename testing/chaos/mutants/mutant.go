@@ -64,6 +64,7 @@ func All() []Mutant {
 		outcomeMutants(), moveMutants(), schedulingMutants(), sqsMutants(), streamMutants(), recordMutants(),
 		kafkaMutants(), replicaMutants(), nodeMutants(), consensusMutants(), diskMutants(), siteMutants(),
 		voterMutants(), stallMutants(), cancelMutants(), batchMutants(), transactionMutants(), compactionMutants(),
+		resumeMutants(),
 	)
 }
 

@@ -202,6 +202,9 @@ var eventLabels = map[string]map[history.Type]string{
 
 	"cancel":   {history.Invoke: "cancellation sent", history.OK: "cancellation confirmed", history.Fail: "cancellation refused"},
 	"progress": {history.Invoke: "progress report sent", history.OK: "progress report accepted", history.Fail: "progress report refused"},
+
+	"checkpoint": {history.Invoke: "checkpoint sent", history.OK: "checkpoint confirmed", history.Fail: "checkpoint refused"},
+	"overwrite":  {history.Invoke: "late checkpoint sent", history.OK: "late checkpoint confirmed", history.Fail: "late checkpoint refused"},
 }
 
 func eventRow(e *history.Event, revealing uint64) traceRow {

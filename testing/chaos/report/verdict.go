@@ -33,6 +33,7 @@ var anomalyPhrases = []anomalyPhrase{
 	{checker.Uncanceled, "job was delivered after its cancellation", "jobs were delivered after their cancellation"},
 	{checker.DeadLettered, "canceled job became a dead letter", "canceled jobs became dead letters"},
 	{checker.Renewed, "canceled job had a progress report accepted", "canceled jobs had progress reports accepted"},
+	{checker.Regressed, "job lost its latest checkpoint", "jobs lost their latest checkpoints"},
 	{checker.Misreported, "completion job has a wrong outcome or wrong counts", "completion jobs have wrong outcomes or wrong counts"},
 	{checker.Both, "message was both acknowledged and dead-lettered", "messages were both acknowledged and dead-lettered"},
 	{checker.Misplaced, "message is in the wrong queue", "messages are in the wrong queue"},

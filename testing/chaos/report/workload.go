@@ -52,6 +52,8 @@ var guarantees = map[history.Kind]string{
 	history.KindCancel: "no delivery of a job starts after its cancellation was confirmed",
 	history.KindBatch:  "each completion job runs once, after the members of its batch, and with the right counts",
 
+	history.KindCheckpoint: "each attempt of a job receives its latest confirmed checkpoint",
+
 	history.KindRecords: "each acknowledged or expired job has exactly one record, which is the same on every node",
 }
 

@@ -19,17 +19,11 @@ import (
 type cancelWorker struct {
 	*consumer
 	cancel  func(ctx context.Context, id uint64) (confirmed bool)
-	reports []pendingReport // in the order of their confirms
+	reports pendingReports // Their jobs are settled after the confirm.
 
 	waiter    sync.WaitGroup
 	isWaiting atomic.Bool // for a cancellation
 	canceled  int         // the jobs that it has held until their cancellation was confirmed
-}
-
-// pendingReport is an unconfirmed progress report. Its job is settled after the confirm.
-type pendingReport struct {
-	process *history.Process
-	job     job
 }
 
 func newCancelWorker(w *cancelWorkload, n Node) *cancelWorker {
@@ -62,7 +56,7 @@ func (k *cancelWorker) work(ctx context.Context, conn *connection) {
 	}
 	closed := ch.NotifyClose(make(chan *amqp.Error, 1))
 	confirms := ch.NotifyPublish(make(chan amqp.Confirmation, prefetch))
-	defer func() { k.abandon(closeReason(closed)) }()
+	defer func() { k.reports.abandon(k.consumer, closeReason(closed)) }()
 	if err := ch.Confirm(false); err != nil {
 		return
 	}
@@ -87,7 +81,8 @@ func (k *cancelWorker) work(ctx context.Context, conn *connection) {
 			if !open {
 				return
 			}
-			err = k.settleReported(ch, c)
+			j := k.reports.complete(k.consumer, c)
+			err = k.finish(ch, &j)
 		case <-offline:
 			return
 		case <-ticker.C:
@@ -149,31 +144,6 @@ func (k *cancelWorker) report(ch *amqp.Channel, j job) error {
 	if rand.IntN(10) == 0 {
 		key, report.Headers[jobIDHeader] = k.queue, j.MessageId
 	}
-	p := k.takeProcess()
-	k.reports = append(k.reports, pendingReport{p, j})
-	p.Invoke("progress", history.Value{ID: j.id, Queue: k.queue, Token: tokenOf(&j.Delivery)})
+	k.reports.add(k.consumer, j).Invoke("progress", history.Value{ID: j.id, Queue: k.queue, Token: tokenOf(&j.Delivery)})
 	return ch.Publish(reportExchange, key, false, false, report)
-}
-
-// settleReported completes the oldest progress report, and settles its job.
-func (k *cancelWorker) settleReported(ch *amqp.Channel, c amqp.Confirmation) error {
-	r := k.reports[0]
-	k.reports = k.reports[1:]
-	if c.Ack {
-		r.process.End(history.OK, nil)
-	} else {
-		r.process.End(history.Fail, errNacked)
-	}
-	k.idle = append(k.idle, r.process)
-	return k.finish(ch, &r.job)
-}
-
-// abandon records the open reports and settlements of a connection as indeterminate.
-func (k *cancelWorker) abandon(cause error) {
-	for _, r := range k.reports {
-		r.process.End(history.Info, cause)
-		k.idle = append(k.idle, r.process)
-	}
-	k.reports = nil
-	k.completeSettlements(history.Info, cause)
 }

@@ -42,7 +42,7 @@ func (f *fixture) canDrain(t *testing.T, kind history.Kind) bool {
 // drain is not certain to add.
 func complaints(kind history.Kind) []string {
 	switch kind {
-	case history.KindCancel:
+	case history.KindCancel, history.KindCheckpoint:
 		return []string{"a verdict needs"}
 	case history.KindSingle:
 		return []string{"the active consumer never changed"}

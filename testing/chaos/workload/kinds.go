@@ -8,12 +8,14 @@ import (
 )
 
 // These kinds are variants of other workloads. They test the same guarantees, so the history
-// records them as queue, delay or triage.
+// records them as queue, delay, triage or once.
 const (
 	KindFanout  history.Kind = "fanout"
 	KindChurn   history.Kind = "churn"
 	KindBacklog history.Kind = "backlog"
 	KindBulk    history.Kind = "bulk"
+
+	KindIdempotent history.Kind = "idempotent"
 )
 
 // Choice describes a kind of workload that New can create.
@@ -35,6 +37,7 @@ func Kinds() []Choice {
 		{KindBacklog, "like delay, with delays of up to 12 s and enough data that messages are moved to disk", newBacklog},
 		{history.KindExpire, "let messages expire through per-message and per-queue TTLs", newExpire},
 		{history.KindOnce, "publish with sequence numbers and retry until the outcome is known", newOnce},
+		{KindIdempotent, "like once, with idempotency keys, and with repetitions through other nodes", newIdempotent},
 		{history.KindMove, "consume from one queue and publish to another in one transaction", newMove},
 		{history.KindSingle, "use a single active consumer and cut its connection every second", newSingle},
 		{history.KindOrdered, "deliver each key in order to consumers that requeue messages and lose their connections", newOrdered},
@@ -50,6 +53,7 @@ func Kinds() []Choice {
 		{history.KindTable, "update and delete the keys of a compacted Kafka topic, and read it on every node", newTable},
 		{history.KindRecords, "keep records of jobs that succeed, fail or expire, and read them on every node", newRecords},
 		{history.KindCancel, "cancel jobs that wait or run, while workers retry, reject and report progress", newCancel},
+		{history.KindCheckpoint, "save a checkpoint in each attempt of a job, and try again after the attempt has ended", newCheckpoint},
 		{history.KindBatch, "run nested batches whose members succeed, retry, fail or add members, and resend their completion jobs", newBatch},
 		{history.KindTriage, "dead-letter batches of messages, then replay, move, delete and undo them through the management API", newTriage},
 		{KindBulk, "like triage, with messages of 1 to 3 MiB that total 32 MiB or exceed --memory-limit", newBulk},

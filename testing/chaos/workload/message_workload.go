@@ -34,6 +34,9 @@ type messageWorkload struct {
 	// known.
 	sequenced bool
 	epoch     int64 // producer epoch of the sequence numbers
+	// repeats holds confirmed messages that any publisher sends again. It is nil unless publishes
+	// have idempotency keys, in which case they are also retried until their outcome is known.
+	repeats chan message
 
 	pace   *workPace       // nil if consumers settle each delivery at once
 	limits *history.Limits // of the first queue; may be nil

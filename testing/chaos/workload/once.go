@@ -2,10 +2,12 @@ package workload
 
 import (
 	"context"
+	"math/rand/v2"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/triagemq/triagemq/client"
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
 
@@ -21,6 +23,22 @@ func newOnce(env Env) Workload {
 		sequenced:     true,
 		// The broker remembers the sequence numbers of earlier runs, so each run needs a new epoch.
 		epoch: time.Now().UnixMilli(),
+	}
+}
+
+// newIdempotent returns the workload for idempotency keys. In addition to the retries of newOnce,
+// some confirmed publishes are repeated, usually through another node.
+func newIdempotent(env Env) Workload {
+	return &messageWorkload{
+		Env:           env,
+		kind:          history.KindOnce,
+		queues:        []queue{{name: env.Name}},
+		subscriptions: []subscription{{queue: env.Name}},
+		connLifetime:  2 * time.Second,
+		repeats:       make(chan message, window),
+		customize: func(_ *rand.Rand, m *message) {
+			m.Headers = client.Headers{"x-job-idempotency-key": m.ID}
+		},
 	}
 }
 

@@ -121,6 +121,11 @@ func (p *publisher) next() message {
 		p.retries = p.retries[1:]
 		return m
 	}
+	select {
+	case m := <-p.repeats:
+		return m
+	default:
+	}
 	m := p.compose(p.number, p.rand)
 	if p.sequenced {
 		p.sequence++
@@ -147,11 +152,23 @@ func (p *publisher) handleConfirm(c amqp.Confirmation) {
 	p.inFlight = p.inFlight[1:]
 	if c.Ack {
 		f.process.End(history.OK, nil)
+		p.mayRepeat(f.message)
 	} else {
 		f.process.End(history.Fail, errNacked)
 		p.undelivered.remove(f.message.value.ID)
 	}
 	p.idle = append(p.idle, f.process)
+}
+
+// mayRepeat passes one confirmed message in ten to the publishers, if the workload repeats any.
+func (p *publisher) mayRepeat(m message) {
+	if p.repeats == nil || rand.IntN(10) != 0 {
+		return
+	}
+	select {
+	case p.repeats <- m:
+	default:
+	}
 }
 
 // disconnect closes the connection, processes the confirms that arrived before, and records the
@@ -166,7 +183,7 @@ func (p *publisher) disconnect(conn *connection, confirms <-chan amqp.Confirmati
 	for _, f := range p.inFlight {
 		f.process.End(history.Info, cause)
 		p.idle = append(p.idle, f.process)
-		if p.sequenced {
+		if p.sequenced || p.repeats != nil {
 			unknown = append(unknown, f.message)
 		} else {
 			p.undelivered.remove(f.message.value.ID)

@@ -78,6 +78,8 @@ func expectations(kind history.Kind) []string {
 		return append(all, "nack ok", "record ok", "search ok", "exported ok")
 	case history.KindCancel:
 		return append(all, "nack ok", "reject ok", "cancel ok", "cancel fail", "progress ok", "progress fail")
+	case history.KindCheckpoint:
+		return append(all, "nack ok", "checkpoint ok", "overwrite fail")
 	case history.KindMove:
 		return append(all, "move ok", "move info")
 	case history.KindTriage, KindBulk, history.KindOrderedTriage:

@@ -43,6 +43,9 @@ func recordQueueDuplicates(s *State, plan *publishPlan) {
 	if q := plan.duplicateIn[0]; plan.cause == causeSend && plan.exchange == nil {
 		d.originalID = s.receiptOf(q.ids, q.scopedID(plan.id, plan.content.Properties), Receipt{}).MessageID
 	}
+	if d.originalID.IsFingerprint() && s.env.Level >= feature.JobKeys {
+		d.originalID = job.UUID{}
+	}
 	recordDuplicate(s, plan.duplicateIn, d)
 }
 

@@ -132,13 +132,11 @@ func (j *newJob) earlyReason(level uint32) (reason string) {
 		case content.HeaderBatch, content.HeaderAfterBatch:
 			reason = cmp.Or(reason, fsm.BatchEarly(level))
 		case content.HeaderIdempotencyKey, content.HeaderUniqueKey, content.HeaderDebounceFor:
-			reason = cmp.Or(reason, jobKeysEarly(level))
+			reason = cmp.Or(reason, fsm.JobKeysEarly(level))
 		}
 	}
 	return reason
 }
-
-func jobKeysEarly(uint32) string { return "" } // REBASE
 
 func (j *newJob) debounceFault(q *fsm.SendTarget) string {
 	hasID, hasPeriod := j.has(content.HeaderDebounceID), j.has(content.HeaderDebounceFor)
@@ -194,5 +192,6 @@ func headerFault(properties []byte, level uint32) string {
 	if found.Headers == nil {
 		return ""
 	}
-	return cmp.Or(fsm.DueTimeFault(found.Headers, time.Now().UnixMilli(), level), fsm.BatchFault(found.Headers))
+	dueFault := fsm.DueTimeFault(found.Headers, time.Now().UnixMilli(), level)
+	return cmp.Or(dueFault, fsm.BatchFault(found.Headers), fsm.JobKeysFault(&found))
 }

@@ -86,11 +86,7 @@ func hashedUUID(parts ...[]byte) job.UUID {
 		h.Write(binary.BigEndian.AppendUint32(nil, uint32(len(part))))
 		h.Write(part)
 	}
-	id := job.UUID(h.Sum(nil)).AsVersion4()
-	id[6] = id[6]&0x0f | 0x80
-	return id
+	return job.UUID(h.Sum(nil)).AsFingerprint()
 }
-
-func isFingerprint(id job.UUID) bool { return id[6]>>4 == 8 }
 
 func uuidText(id job.UUID) string { return string(id.AppendTo(make([]byte, 0, 36))) }

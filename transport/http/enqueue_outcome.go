@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/job"
 	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
@@ -34,7 +36,18 @@ func (j *newJob) outcomeOf(sent *fsm.Effect) jobOutcome {
 	if sent.Code != fsm.OK {
 		return jobOutcome{wasSent: true, err: sendError(&broker.Refusal{Code: sent.Code, Text: sent.Text})}
 	}
-	return jobOutcome{wasSent: true} // REBASE
+	outcome := jobOutcome{wasSent: true, isDuplicate: sent.Duplicate != fsm.NoDuplicate, originalID: sent.Text}
+	switch original := job.UUID(sent.Receipt.MessageID); {
+	case original == j.entry.MessageID: // The job is new or the same, or the receipt says nothing.
+	case !original.IsFingerprint():
+		outcome.originalID = cmp.Or(outcome.originalID, uuidText(original))
+	case sent.Duplicate == fsm.RepeatedKey:
+		outcome.err = &apiError{
+			status: nethttp.StatusUnprocessableEntity, code: "idempotency_key_reused",
+			reason: `the idempotency key has already been used for a job with a different "type", "args" or "id"`,
+		}
+	}
+	return outcome
 }
 
 // failedSend returns the outcome of the jobs of a Send that has failed as a whole.

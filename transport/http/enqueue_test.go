@@ -265,6 +265,9 @@ func TestEnqueueDuringAnUpgrade(t *testing.T) {
 		{"PUT", "queues/%2F/q", "{}", 201, ""},
 		enqueueStep("q", `"run_in":5`, 409, "x-run-in"),
 		enqueueStep("q", `"batch":"b"`, 409, "x-batch"),
+		enqueueStep("q", `"idempotency_key":"k"`, 409, "an idempotency key"),
+		enqueueStep("q", `"unique_key":"k"`, 409, "a unique key"),
+		enqueueStep("q", `"debounce_id":"d","debounce_for":5`, 409, "a debounce period"),
 		enqueueStep("q", "", 201, ""),
 	})
 }

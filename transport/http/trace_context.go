@@ -2,10 +2,10 @@ package http
 
 import (
 	nethttp "net/http"
-	"regexp"
 	"strings"
 
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/job"
 )
 
 // traceHeaderBytesMax is W3C's limit for baggage. A longer tracestate is left out too.
@@ -23,30 +23,19 @@ func traceContextOf(header nethttp.Header) (c traceContext) {
 	return c
 }
 
-// traceParentPattern matches the version, the trace ID, the parent's ID, the flags, and the fields
-// that a later version may add.
-var traceParentPattern = regexp.MustCompile(`^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-[0-9a-f]{2}(-.*)?$`)
-
+// isTraceParent is stricter than a search for a trace, because W3C allows only lowercase digits.
 func isTraceParent(text string) bool {
-	parts := traceParentPattern.FindStringSubmatch(text)
-	if parts == nil {
-		return false
-	}
-	version, traceID, parentID, more := parts[1], parts[2], parts[3], parts[4]
-	if version == "ff" || version == "00" && more != "" {
-		return false
-	}
-	return strings.Trim(traceID, "0") != "" && strings.Trim(parentID, "0") != ""
+	return job.ParseTraceParent([]byte(text)) != job.TraceID{} && text == strings.ToLower(text)
 }
 
 // addTo gives a message the headers that it does not set itself. A tracestate belongs to its
 // traceparent, so a message with its own traceparent gets neither. Tracing must not make a publish
 // fail, so a header that does not fit is left out.
 func (c traceContext) addTo(p *content.Properties) {
-	if addTraceHeader(p, "traceparent", c.parent) {
-		addTraceHeader(p, "tracestate", c.state)
+	if addTraceHeader(p, job.HeaderTraceParent, c.parent) {
+		addTraceHeader(p, job.HeaderTraceState, c.state)
 	}
-	addTraceHeader(p, "baggage", c.baggage)
+	addTraceHeader(p, job.HeaderBaggage, c.baggage)
 }
 
 func addTraceHeader(p *content.Properties, name, value string) (added bool) {

@@ -211,19 +211,27 @@ func (e *Event) Describe() string {
 		}
 		return "The job was replaced by the later job " + e.Text + ", which has the same x-debounce-id."
 	case job.Duplicate:
-		if e.Reason == job.ReasonCanceled {
-			return "This publish was dropped, because its job or its batch had been canceled."
-		}
-		if e.Reason == job.ReasonCompletionJob {
-			return "This publish was dropped, because batch " + e.Text + " has already had a completion job."
-		}
-		return "This publish was dropped, because an earlier message had the same deduplication ID, " + e.Text + "."
+		return "This publish was dropped, because " + describeDuplicate(e.Reason, e.Text) + "."
 	case job.Purged:
 		return fmt.Sprintf("A purge of %s%s removed %s.", placeName(e.Queue), by, phrase.Count(e.Count, "job"))
 	case job.QueueDeleted:
 		return fmt.Sprintf("The deletion of %s removed %s.", placeName(e.Queue), phrase.Count(e.Count, "job"))
 	}
 	return "The job was dropped, because " + describeReason(e.Reason) + "."
+}
+
+func describeDuplicate(reason, name string) string {
+	switch reason {
+	case job.ReasonCanceled:
+		return "its job or its batch had been canceled"
+	case job.ReasonCompletionJob:
+		return "batch " + name + " has already had a completion job"
+	case job.ReasonIdempotencyKey:
+		return "an earlier request had the same idempotency key, " + name
+	case job.ReasonUniqueKey:
+		return "a queued job had the same unique key, " + name
+	}
+	return "an earlier message had the same deduplication ID, " + name
 }
 
 func describeReason(reason string) string {

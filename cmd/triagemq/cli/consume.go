@@ -28,7 +28,7 @@ func Consume() Command {
 			"With --exec, a shell command runs for each message, with the body on its standard input. The message is " +
 			"acknowledged if the command exits with 0. Otherwise it is retried with back-off until it is " +
 			"dead-lettered. The last line that the command wrote to standard error is recorded as the failure " +
-			"reason.\n\n" + postHelp + "\n\n" +
+			"reason, and the lines before it as a stack trace.\n\n" + postHelp + "\n\n" +
 			"If a job is canceled while it runs, its command gets SIGTERM or its request is aborted. The job is not " +
 			"retried, and does not count toward --count.\n\n" +
 			"Consuming continues until --count or --wait is reached, you press Ctrl-C, or the output pipe is closed. " +
@@ -49,6 +49,8 @@ triagemq consume signups --name archive --from first --wait 2s >>signups.txt`,
 		Details: "On Linux, if the output is a pipe, the command acknowledges a message only after the " +
 			"next program has read it. The exit code is 4 if the command received fewer messages than " +
 			"--count.\n\n" +
+			"With --exec, the environment variables TRACEPARENT, TRACESTATE and BAGGAGE have the job's trace " +
+			"context, and are unset if the job has none.\n\n" +
 			"--from, --name, --filter and --partition are an error for a queue. The command rounds " +
 			"the time or the age in --from down to whole seconds, and measures an age " +
 			"with this machine's clock.",

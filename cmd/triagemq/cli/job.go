@@ -12,7 +12,7 @@ import (
 func Job() Command {
 	const recordHelp = "RECORD is the ID of a record, such as 12.3456, as \"triagemq job find\" and " +
 		"\"triagemq job list\" show it. The record has the message only if bodies were kept when the job finished."
-	const idHelp = "\n\nID is any ID that \"triagemq job find\" takes. If no job with that ID is in a state " +
+	const idHelp = "\n\nID is any ID that \"triagemq job find\" takes, except a trace ID. If no job with that ID is in a state " +
 		"that allows the action, the exit code is 3."
 	const severalHelp = " If several jobs qualify, the command acts on all of them, and on a terminal it asks first."
 	return Command{
@@ -20,7 +20,8 @@ func Job() Command {
 		Commands: []Command{
 			{Name: "find", Args: "ID [flags]", Summary: "find a job in any queue, and show its history", Run: findJob,
 				Help: "Finds the jobs that have this message ID, correlation ID, SQS message ID or Celery task ID, in " +
-					"all queues that you may read. It shows each job's history, and the commands that fit its " +
+					"all queues that you may read. ID can also be a trace ID or a traceparent, which finds all jobs of " +
+					"that trace. It shows each job's history with its errors and stack traces, and the commands that fit its " +
 					"state. A finished job is found only if \"triagemq job keep\" or a policy has kept its " +
 					"record.\n\n" +
 					"If no job is found, the exit code is 3. It is 4 if the search also could not cover everything.",
@@ -57,7 +58,7 @@ func Job() Command {
 				Details: "The types with the most failures come first. The command covers every virtual host " +
 					"unless you pass --vhost."},
 			{Name: "show", Args: "RECORD [flags]", Summary: "show the properties and body of a finished job",
-				Run: showJob, Help: "Shows the message of a finished job. " + recordHelp},
+				Run: showJob, Help: "Shows the message of a finished job, and its result or error. " + recordHelp},
 			{Name: "run-again", Args: "RECORD [flags]", Summary: "publish a finished job to its queue again",
 				Run: runJobAgain,
 				Help: "Publishes the message of a finished job to its queue, and to no other. The new job has the " +

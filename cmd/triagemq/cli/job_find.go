@@ -133,6 +133,10 @@ func (cmd *jobCommand) printJob(j *schema.Job, actionID string) {
 			field(id[0], id[1])
 		}
 	}
+	field("Trace ID", j.TraceID)
+	if j.TraceURL != "" { // A link must stay on one line.
+		output.Printf(w, "%-*s%s\n", jobLabelWidth, "  Trace", output.OneLine(j.TraceURL, len(j.TraceURL)))
+	}
 	switch {
 	case j.DueAt.IsZero():
 	case j.AwaitedBatch != "":
@@ -143,10 +147,7 @@ func (cmd *jobCommand) printJob(j *schema.Job, actionID string) {
 	if j.Payload == "too_large" {
 		field("Message", "too large to keep, so the job cannot be run again")
 	}
-	for _, step := range j.Timeline {
-		printJobRow(w, stepTime(j, &step), step.Text)
-		printDetail(w, step.Detail)
-	}
+	printTimeline(w, j)
 	for _, next := range cmd.nextSteps(j, actionID) {
 		output.Printf(w, "  %s:\n    %s\n", next.purpose, next.command)
 	}
@@ -159,11 +160,18 @@ func printJobRow(w io.Writer, label, value string) {
 	output.PrintIndented(w, fmt.Sprintf("%-*s", jobLabelWidth, "  "+label), strings.Repeat(" ", jobLabelWidth), value)
 }
 
-// printDetail prints a worker's text. Each line has a margin, so that none can pass for a step.
-func printDetail(w io.Writer, detail string) {
-	margin := strings.Repeat(" ", jobLabelWidth) + "| "
-	for line := range strings.Lines(detail) {
-		output.PrintIndented(w, margin, margin, strings.TrimRight(line, "\r\n"))
+// printTimeline prints the steps of a job. It adds the last stack trace if no step has that.
+func printTimeline(w io.Writer, j *schema.Job) {
+	indent := strings.Repeat(" ", jobLabelWidth)
+	hasLastTrace := j.StackTrace == ""
+	for _, step := range j.Timeline {
+		printJobRow(w, stepTime(j, &step), step.Text)
+		printWorkerText(w, indent, step.Detail, step.StackTrace, step.Cut)
+		hasLastTrace = hasLastTrace || step.StackTrace == j.StackTrace
+	}
+	if !hasLastTrace {
+		printJobRow(w, "Last error", j.Error)
+		printWorkerText(w, indent, "", j.StackTrace, j.StackTraceCut)
 	}
 }
 

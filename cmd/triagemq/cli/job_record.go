@@ -47,7 +47,10 @@ func showJob(in *Invocation) error {
 	t.Row("Queue", m.Queue)
 	t.Row("Exchange", m.Exchange)
 	t.Row("Routing key", m.RoutingKey)
+	addTraceRows(t, &m.JobTraces)
 	t.Print(in.Stdout)
+	printSection(in.Stdout, "Error", m.Error, m.StackTrace, m.StackTraceCut)
+	printSection(in.Stdout, "Result", m.Result, "", m.ResultCut)
 	return m.printContent(in.Stdout)
 }
 

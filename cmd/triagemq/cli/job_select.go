@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
@@ -14,9 +15,10 @@ import (
 // jobSelection is a command that acts on the jobs that have an ID.
 type jobSelection struct {
 	*jobCommand
-	id    string
-	queue string // empty for all queues
-	yes   bool
+	id      string
+	queue   string // empty for all queues
+	yes     bool
+	isTrace bool // the search has found jobs whose trace ID is in id
 }
 
 const usageJobQueue = "act only on the jobs that are in this `queue` or wait to enter it"
@@ -42,6 +44,9 @@ func (in *Invocation) openJobSelection(queueUsage string) (*jobSelection, error)
 // if the ID is one that the broker has given to a job.
 func (cmd *jobSelection) search() (search schema.JobSearch, err error) {
 	err = cmd.get(api.Path("jobs", *cmd.vhost)+"?id="+url.QueryEscape(cmd.id), &search)
+	cmd.isTrace = slices.ContainsFunc(search.Jobs, func(j schema.Job) bool {
+		return j.TraceID != "" && strings.Contains(strings.ToLower(cmd.id), j.TraceID) && !cmd.hasID(&j)
+	})
 	return search, err
 }
 
@@ -107,6 +112,9 @@ func (cmd *jobSelection) explainNone(found []schema.Job, rule string) error {
 	}
 	if err := cmd.checkQueue(cmd.queue); err != nil {
 		return err
+	}
+	if cmd.isTrace {
+		return api.Refusal("not_found", "%s names a trace, and this command needs the ID of a job. To see the jobs of the trace, run: %s", id, find)
 	}
 	where := fmt.Sprintf("the queues that you may read in virtual host %q", *cmd.vhost)
 	if cmd.queue != "" {

@@ -18,6 +18,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // Message returns the message command, which inspects, moves, edits and deletes messages.
@@ -101,6 +102,7 @@ type messageInfo struct {
 
 	// Older nodes do not return the following fields.
 	messageKey
+	schema.JobEnd           // Only a kept message has an error and a result.
 	Queue          string   `json:"queue"`
 	JobState       string   `json:"job_state"`
 	Postponed      string   `json:"postponed_reason"`
@@ -380,8 +382,10 @@ func (m *messageInfo) print(w io.Writer) error {
 	t.Row("Last failure", output.OneLine(m.Failure, 1024))
 	t.Row("Exchange", output.OneLine(m.Exchange, 255))
 	t.Row("Routing key", output.OneLine(m.RoutingKey, 255))
+	addTraceRows(t, &m.JobTraces)
 	t.Print(w)
 	m.printErrors(w)
+	printSection(w, "Stack trace of the last error", "", m.StackTrace, m.StackTraceCut)
 	if len(m.Way) > 0 {
 		output.Println(w)
 		t := output.NewTable("DIED IN", "REASON", "COUNT", "LAST")

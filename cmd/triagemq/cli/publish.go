@@ -46,6 +46,10 @@ find . -name '*.pdf' -print0 | triagemq publish scans --null`,
 			"A blank line becomes an empty message, with a warning. Input whose lines end with only " +
 			"CR is refused. For a binary body in JSON, set payload_encoding to base64. The output of " +
 			"\"triagemq message list --json\" is refused if the list has truncated a body.\n\n" +
+			"With --idempotency-key KEY, the first message has the key KEY, the second one KEY#2, and so on. " +
+			"--unique-key and --debounce-id take one message, and the command exits with 2 at a second one.\n\n" +
+			"A message without the header traceparent gets the trace context in the environment variables " +
+			"TRACEPARENT, TRACESTATE and BAGGAGE.\n\n" +
 			"The values of --header are text, except that x-kafka-tombstone is sent as a boolean. " +
 			"A blank line with x-kafka-key and with x-kafka-tombstone set to true deletes a key from a compacted topic.",
 	}
@@ -78,6 +82,12 @@ func addPublishFlags(fs *flag.FlagSet, p *pipe.Publisher) {
 		m.RunAt = at
 		return nil
 	})
+	nonEmptyFlag(fs, "idempotency-key", "`key` that makes it harmless to repeat this command with the same input for 24 hours",
+		func(key string) { m.IdempotencyKey = key })
+	nonEmptyFlag(fs, "unique-key", "drop the message if its queue has a waiting or running job with this `key`",
+		func(key string) { m.UniqueKey = key })
+	nonEmptyFlag(fs, "debounce-id", "replace a waiting job that has this `ID`; requires --debounce-for", func(id string) { m.DebounceID = id })
+	positiveDurationFlag(fs, &m.DebounceFor, "debounce-for", "`duration` for which a message with --debounce-id waits for a later one")
 	fs.DurationVar(&p.Timeout, "timeout", time.Minute, "how long to wait for a confirm; also limits the wait for the first connection, which is never longer than 30s")
 	fs.Func("priority", "priority, a `number` from 0 to 255; higher priorities are delivered first", func(value string) error {
 		n, err := strconv.ParseUint(value, 10, 8)
@@ -121,9 +131,14 @@ func publish(in *Invocation) error {
 	if len(words) > 1 {
 		return exit.UsageErrorf("unexpected argument %q. Messages are read from standard input, as in: echo hello | triagemq publish QUEUE", words[1])
 	}
-	if err := errors.Join(p.Validate(), setDestination(in, p, words)); err != nil {
+	if err := errors.Join(p.Validate(), setDestination(in, p, words), checkJobKeyFlags(&p.Message)); err != nil {
 		return err
 	}
+	trace, isValid := pipe.TraceFromEnvironment(in.Getenv)
+	if !isValid {
+		in.warn("TRACEPARENT is ignored, because it is not a valid W3C traceparent.")
+	}
+	p.Trace = trace
 	if _, isText := p.Message.Headers[kafkabatch.HeaderTombstone].(string); isText {
 		in.warn("the header " + kafkabatch.HeaderTombstone + " has no effect, because its value is neither true nor false.")
 	}
@@ -138,6 +153,19 @@ func publish(in *Invocation) error {
 		in.warn(warning)
 	}
 	return errors.Join(err, dialer.ExplainUnavailable(in.Context, err), amqpconn.Close(c, min(p.Timeout, amqpconn.CloseTimeout)))
+}
+
+func checkJobKeyFlags(m *client.Message) error {
+	const keyBytesMax = 240 // The broker takes 255 bytes, and an idempotency key gets a number.
+	switch {
+	case max(len(m.IdempotencyKey), len(m.UniqueKey), len(m.DebounceID)) > keyBytesMax:
+		return exit.UsageErrorf("--idempotency-key, --unique-key and --debounce-id take at most %d bytes", keyBytesMax)
+	case (m.DebounceID == "") != (m.DebounceFor == 0):
+		return exit.UsageErrorf("--debounce-id and --debounce-for must be used together")
+	case m.DebounceID != "" && m.UniqueKey != "":
+		return exit.UsageErrorf("use only one of --unique-key and --debounce-id")
+	}
+	return nil
 }
 
 // setDestination validates the flags of publish, and sets the routing key if a queue is named.

@@ -87,7 +87,7 @@ func (d *Dialer) ExplainUnavailable(ctx context.Context, err error) error {
 		return nil
 	}
 	status, failed := api.GetCluster(ctx, d.apiClient)
-	if unavailable := status.CheckAvailable(); failed == nil && unavailable != nil {
+	if unavailable := status.CheckServesClients(); failed == nil && unavailable != nil {
 		return &exit.Error{Code: exit.Failed, Err: fmt.Errorf("%w. Run \"triagemq doctor\" for details", unavailable)}
 	}
 	return nil

@@ -79,7 +79,7 @@ func (d *Dialer) discover(ctx context.Context, c *api.Client) ([]string, error) 
 	if err != nil {
 		return nil, err
 	}
-	d.unavailable = status.CheckAvailable()
+	d.unavailable = status.CheckServesClients()
 	plain := listenerURLs(&status, "amqp://", func(m *api.Member) string { return m.AMQP })
 	if !c.UsesHTTPS() {
 		if len(plain) == 0 {

@@ -83,6 +83,17 @@ func (s *ClusterStatus) CheckAvailable() error {
 	return nil
 }
 
+// CheckServesClients is like CheckAvailable, but also returns an error if every node that can be
+// reached is in repair mode.
+func (s *ClusterStatus) CheckServesClients() error {
+	isInRepair := slices.ContainsFunc(s.Nodes, func(m Member) bool { return m.RepairMode })
+	mayServe := slices.ContainsFunc(s.Nodes, func(m Member) bool { return !m.RepairMode && m.State != "unreachable" })
+	if isInRepair && !mayServe {
+		return &exit.Error{Code: exit.Failed, Err: &ResponseError{Name: "repair_mode", Reason: broker.ErrRepairMode.Error()}}
+	}
+	return s.CheckAvailable()
+}
+
 // NoSuchNodeError returns the refusal for a name that belongs to no member.
 func (s *ClusterStatus) NoSuchNodeError(name string) error {
 	return Refusal("no_such_node", "node %q does not exist; the members are %s", name, s.Names())

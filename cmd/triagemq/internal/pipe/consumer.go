@@ -1,7 +1,6 @@
 package pipe
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,7 +8,6 @@ import (
 	"io"
 	"math"
 	"os"
-	"os/exec"
 	"os/signal"
 	"sync"
 	"syscall"
@@ -184,7 +182,7 @@ func (c *Consumer) pass(ctx context.Context, d *client.Delivery) error {
 		return err
 	}
 	if c.Command != "" {
-		return c.execute(ctx, record)
+		return c.execute(ctx, d, record)
 	}
 	err = c.write(ctx, record)
 	if err != nil && !errors.Is(err, client.ErrJobCanceled) {
@@ -277,43 +275,4 @@ func (c *Consumer) extendWait(before *time.Time) bool {
 	c.lastActive = time.Now()
 	*before = c.lastActive
 	return true
-}
-
-// execute runs the command with input on its standard input. The command has its own process group,
-// so that Ctrl-C reaches only this process, which lets the command finish.
-func (c *Consumer) execute(ctx context.Context, input []byte) error {
-	// The output of the user's own program is not escaped.
-	stderr := &lastLineWriter{w: output.Raw(c.Stderr)}
-	cmd := exec.CommandContext(ctx, "sh", "-c", c.Command)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(input), output.Raw(c.Stdout), stderr
-	stopped, err := runAsGroup(cmd, 5*time.Second)
-	switch {
-	case isCanceled(ctx) && cmd.Process == nil:
-		return errNotStarted
-	case isCanceled(ctx) && stopped:
-		return client.ErrJobCanceled
-	}
-	if line := stderr.String(); err != nil && line != "" {
-		return fmt.Errorf("%s (%w)", line, err)
-	}
-	return err
-}
-
-// lastLineWriter forwards writes to w and keeps the last line, up to 500 bytes.
-type lastLineWriter struct {
-	w    io.Writer
-	text []byte
-}
-
-// Write implements io.Writer.
-func (l *lastLineWriter) Write(b []byte) (int, error) {
-	const tailBytesMax = 500
-	l.text = append(l.text, b...)
-	l.text = l.text[max(len(l.text)-tailBytesMax, 0):]
-	return l.w.Write(b)
-}
-
-func (l *lastLineWriter) String() string {
-	lines := bytes.Split(bytes.TrimSpace(l.text), []byte("\n"))
-	return string(bytes.ToValidUTF8(lines[len(lines)-1], nil))
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/triagemq/triagemq/client"
@@ -20,6 +22,7 @@ type Publisher struct {
 	Framing
 	Input   io.Reader
 	Message client.Message // the template for every message
+	Trace   client.Headers // for the messages without a traceparent; see TraceFromEnvironment
 	Timeout time.Duration  // limits each send, and each wait for a confirm
 
 	unconfirmed []pendingPublish // in input order
@@ -29,6 +32,7 @@ type Publisher struct {
 	errs        []error
 	blankLines  lineCount
 	linesWithCR lineCount
+	splitsJSON  bool // the input seems to be one indented JSON document
 }
 
 // pendingPublish is a message that is waiting for its confirm.
@@ -103,6 +107,11 @@ func (p *Publisher) send(ctx context.Context, c *client.Client, r record) {
 		p.fail(p.read, &exit.Error{Code: exit.Usage, Err: err})
 		return
 	}
+	m.Headers = withTrace(m.Headers, p.Trace)
+	if err := p.adaptKeys(&m); err != nil {
+		p.fail(p.read, err)
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
 	defer cancel()
 	receipt, err := c.Send(ctx, m)
@@ -117,7 +126,24 @@ func (p *Publisher) send(ctx context.Context, c *client.Client, r record) {
 		p.blankLines.add(r.start)
 	case bytes.ContainsRune(r.text, '\r'):
 		p.linesWithCR.add(r.start)
+	case p.read == 1:
+		line := string(bytes.TrimSpace(r.text))
+		expectsOneDocument := m.ID != "" || strings.Contains(m.ContentType, "json")
+		p.splitsJSON = expectsOneDocument && (line == "{" || line == "[")
 	}
+}
+
+// adaptKeys keeps the keys of the command line from dropping the messages after the first one.
+func (p *Publisher) adaptKeys(m *client.Message) error {
+	switch {
+	case p.read == 1:
+	case m.UniqueKey != "" || m.DebounceID != "":
+		return exit.UsageErrorf("--unique-key and --debounce-id take one message, because only one would be kept. " +
+			"To publish the input as one message, use --whole")
+	case m.IdempotencyKey != "":
+		m.IdempotencyKey += "#" + strconv.Itoa(p.read)
+	}
+	return nil
 }
 
 // Warnings describes the lines that Run sent as they were, but that are probably mistakes.
@@ -129,6 +155,10 @@ func (p *Publisher) Warnings() (warnings []string) {
 	if c := p.linesWithCR; c.count > 0 {
 		warnings = append(warnings, fmt.Sprintf("the input has %s with a carriage return (CR) inside, first at line %d. "+
 			"Only a line feed ends a message", output.Count(c.count, "line"), c.first))
+	}
+	if p.splitsJSON {
+		warnings = append(warnings, "the input looks like one indented JSON document, but each of its lines becomes a message. "+
+			"To publish it as one message, use --whole")
 	}
 	return warnings
 }

@@ -6,7 +6,8 @@
 //
 // Messages and responses are untrusted. Text from a message is encoded before it becomes a header
 // (request.go). Text from a response is escaped, and the endpoint's credentials are removed from
-// it, before it becomes an error (response.go). No error contains the URL.
+// it, before it becomes an error (response.go). Its stack trace lacks the credentials too, but is
+// escaped only where it is shown. No error contains the URL.
 //
 // The package starts no goroutines. A Sender is safe for concurrent use. Start reading at
 // sender.go.

@@ -110,8 +110,12 @@ func credentialsOf(u *url.URL, header http.Header) credentials {
 
 // excerpt returns the start of a text as one line, without credentials or control characters.
 func (c credentials) excerpt(text string) string {
+	return output.OneLine(strings.Join(strings.Fields(c.redact(text)), " "), excerptRunes)
+}
+
+func (c credentials) redact(text string) string {
 	for _, secret := range c {
 		text = strings.ReplaceAll(text, secret, "xxxxx")
 	}
-	return output.OneLine(strings.Join(strings.Fields(text), " "), excerptRunes)
+	return text
 }

@@ -96,11 +96,8 @@ func describeJob(h http.Header, d *client.Delivery) {
 	setText(h, "Triagemq-Message-Id", d.ID)
 	setText(h, "Triagemq-Correlation-Id", d.CorrelationID)
 	setText(h, "Triagemq-Type", cmp.Or(d.Type, textHeader(d, "task"))) // Celery's task name
-	for _, name := range []string{"traceparent", "tracestate"} {
-		value := textHeader(d, name)
-		if value != "" && isPrintable(value) {
-			h.Set(name, value)
-		}
+	for name, value := range TraceContext(d) {
+		h.Set(name, value)
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/triagemq/triagemq/transport/text"
 )
 
 // response is an endpoint's answer to one request.
@@ -29,17 +31,24 @@ func (r *response) unavailable() bool {
 	return false
 }
 
-// failure returns the job's error, such as "HTTP 503 Service Unavailable: try later".
+// failure returns the job's error, such as "HTTP 503 Service Unavailable: try later". If
+// that line cannot hold the body, the body is also the error's stack trace.
 func (r *response) failure(c credentials) error {
 	status := strings.TrimSpace(fmt.Sprintf("HTTP %d %s", r.status, http.StatusText(r.status)))
-	detail := c.excerpt(r.text())
 	if r.status/100 == 3 { // the body repeats the new URL, which may hold a credential
-		detail = "redirects are not followed"
+		return errors.New(status + ": redirects are not followed")
 	}
+	body := r.text()
+	detail := c.excerpt(body)
 	if detail == "" {
 		return errors.New(status)
 	}
-	return errors.New(status + ": " + detail)
+	err := errors.New(status + ": " + detail)
+	body = strings.TrimSpace(c.redact(body))
+	if body == detail {
+		return err
+	}
+	return WithStackTrace(err, text.Cut(body, StackTraceBytesMax))
 }
 
 // retryHeader is the response header that says whether a retry can succeed. The status code does

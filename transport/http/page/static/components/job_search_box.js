@@ -36,7 +36,7 @@ export function JobSearchBox() {
         aria-label="Find a job by its ID"
         aria-keyshortcuts="j"
         placeholder="Find a job by ID"
-        title="Message ID, correlation ID, SQS message ID or Celery task ID (j)"
+        title="Message ID, correlation ID, SQS message ID, Celery task ID or trace ID (j)"
         value=${text}
         onChange=${setText}
       />

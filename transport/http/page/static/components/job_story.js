@@ -9,6 +9,7 @@ import {Badge} from './badge.js';
 import {JobActions} from './job_actions.js';
 import {JobBadge, QueueOf} from './job_labels.js';
 import {ReportAdvice} from './report_advice.js';
+import {TraceLinks, WorkerText} from './worker_text.js';
 
 // JobStory takes a story from storiesOf, and the user's permissions in its virtual host.
 export function JobStory({stays, can, startsOpen}) {
@@ -76,6 +77,7 @@ function Facts({stays}) {
     ['Task ID', code(job.task_id)],
     ['Correlation ID', code(job.correlation_id)],
     ['Broker ID', code(job.id)],
+    ['Trace ID', job.trace_id && html`<${TraceLinks} of=${job} />`],
     ['Key', code(stays.findLast(stay => stay.key)?.key)],
     [job.finished ? 'Last queue' : 'Now in', job.queue !== homeOf(stays).queue && html`<${QueueOf} of=${job} />`],
     ['Member of batch', batchLink(job.batch)],
@@ -87,12 +89,15 @@ function Facts({stays}) {
     ['Body', describeBody(job)],
   ];
   // The timeline shows the error, unless its attempt is too old or was not recorded.
-  const isInTimeline = stays.some(stay => stay.timeline.some(step => step.detail === job.error));
+  const hasError = step => step.detail === job.error && (!job.stack_trace || step.stack_trace === job.stack_trace);
+  const isInTimeline = stays.some(stay => stay.timeline.some(hasError));
   return html`
     <dl class="facts">
       ${facts.map(([name, value]) => value && html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}
     </dl>
-    ${job.error && !isInTimeline && html`<${WorkerText} label="Last error" text=${job.error} isError />`}
+    ${job.error &&
+    !isInTimeline &&
+    html`<${WorkerText} label="Last error" text=${job.error} stackTrace=${job.stack_trace} isCut=${job.stack_trace_cut} isError />`}
   `;
 }
 
@@ -131,13 +136,9 @@ function Step({step, stay}) {
       <span class="dot ${tone ?? ''}"></span>
       <div>
         <p>${step.text}</p>
-        ${step.detail && html`<${WorkerText} label=${label} text=${step.detail} isError=${isError} />`}
+        ${step.detail &&
+        html`<${WorkerText} label=${label} text=${step.detail} stackTrace=${step.stack_trace} isCut=${step.cut} isError=${isError} />`}
       </div>
     </li>
   `;
 }
-
-// WorkerText has a frame, so that the lines of a text cannot pass for steps of the timeline.
-const WorkerText = ({label, text, isError}) => html`
-  <div class="worker-text ${isError ? 'dead' : ''}"><b>${label}</b><pre dir="auto">${text}</pre></div>
-`;

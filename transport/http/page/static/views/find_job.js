@@ -23,7 +23,7 @@ const openTimelinesMax = 5;
 
 const offersMax = 3;
 
-const idKinds = 'message ID, correlation ID, SQS message ID or Celery task ID';
+const idKinds = 'message ID, correlation ID, SQS message ID, Celery task ID or trace ID';
 
 export function FindJob() {
   const {query} = useStore(currentRoute);
@@ -40,10 +40,11 @@ function Search({id, vhost}) {
   const {data, error, isLoading, loadedAt} = useRequest(url, {id}, {timeoutMs: searchTimeoutMs, repeatWhile: hasRunningJob});
   const permissionsIn = usePermissionsByVHost();
   const stories = storiesOf(data?.jobs ?? []);
+  const isTrace = data?.jobs.some(job => job.trace_id && id.toLowerCase().includes(job.trace_id));
   const scope = vhost ? `virtual host ${vhost}` : 'your virtual hosts';
   return html`
     <div class="head">
-      <h1>Job <bdi>${id}</bdi></h1>
+      <h1>${isTrace ? 'Jobs of trace' : 'Job'} <bdi>${id}</bdi></h1>
       <div class="actions">
         ${vhost && html`<a class="button" href=${routeURL(['find'], {id})}>Search all virtual hosts</a>`}
         <button aria-disabled=${isLoading} onClick=${() => isLoading || refreshAll()}>Search again</button>

@@ -7,6 +7,7 @@ import {finishedURL} from '../jobs.js';
 import {useRequest} from '../polling.js';
 import {QueueOf} from '../components/job_labels.js';
 import {MessageContent, shownBytes} from '../components/message_content.js';
+import {MessageTraces} from '../components/worker_text.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
 import {toSentence} from '../format.js';
@@ -29,6 +30,7 @@ export function KeptMessage({names: [vhost, record]}) {
       <p class="lead">
         This job has left <${QueueOf} of=${{vhost, queue: m.queue}} />. Its job record has kept the message.
       </p>
+      <${MessageTraces} of=${m} />
       <${Content} message=${m} />
     `}
   `;

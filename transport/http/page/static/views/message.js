@@ -6,7 +6,7 @@ import {path} from '../api.js';
 import {batchURL} from '../batches.js';
 import {filterOf} from '../filters.js';
 import {timelineURL} from '../jobs.js';
-import {usePolling} from '../polling.js';
+import {usePolling, useRequest} from '../polling.js';
 import {openEditDialog} from '../components/edit_message.js';
 import {KeyLink} from '../components/key_text.js';
 import {MessageActions} from '../components/messages.js';
@@ -15,6 +15,7 @@ import {StateBadge} from '../components/badge.js';
 import {Table} from '../components/table.js';
 import {ErrorMessage} from '../components/error_message.js';
 import {MessageContent, shownBytes} from '../components/message_content.js';
+import {MessageTraces} from '../components/worker_text.js';
 import {canMove, usePermissions} from '../permissions.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
@@ -28,6 +29,7 @@ export function Message({names: [vhost, queue, , id]}) {
   );
   const m = data?.messages[0];
   useTitle(`Message ${id}`);
+  const url = path`queues/${vhost}/${queue}/messages/${id}`;
   const can = usePermissions(vhost);
   // The URL keeps the list's filter, for the link back to the list.
   const {query} = useStore(currentRoute);
@@ -73,11 +75,20 @@ export function Message({names: [vhost, queue, , id]}) {
           Key: <${KeyLink} of=${m} href=${routeURL(['queues', vhost, queue, 'keys'], {key: m.key})} />
         </p>
       `}
+      ${mayHaveTraces(m) && html`<${Traces} key=${m.attempts} url=${url} error=${m.failure} />`}
       <${Errors} message=${m} />
       ${m.way?.length > 0 && html`<${DeathHistory} way=${m.way} />`}
-      <${MessageContent} message=${m} url=${path`queues/${vhost}/${queue}/messages/${id}`} />
+      <${MessageContent} message=${m} url=${url} />
     `}
   `;
+}
+
+const mayHaveTraces = m => Boolean(m.failure || m.properties.headers?.traceparent);
+
+// Traces makes a request of its own, because a list of messages has no stack traces.
+function Traces({url, error}) {
+  const {data} = useRequest(url, {columns: 'trace_id,trace_url,stack_trace,stack_trace_cut'});
+  return data && html`<${MessageTraces} of=${data} error=${error} />`;
 }
 
 // jobOf returns the IDs of a message's job. Celery's task ID is the header "id".

@@ -160,7 +160,7 @@ func TestRunAgainWithAnUnknownOutcome(t *testing.T) {
 func TestLongReportCannotForgeAStep(t *testing.T) {
 	const width = 60
 	var out strings.Builder
-	printDetail(output.WithWidth(&out, width), strings.Repeat("\u2800", width)+"2030-01-01 00:00:00 The worker acknowledged the job.")
+	printWorkerText(output.WithWidth(&out, width), strings.Repeat(" ", jobLabelWidth), strings.Repeat("\u2800", width)+"2030-01-01 00:00:00 The worker acknowledged the job.", "", false)
 	for line := range strings.Lines(out.String()) {
 		if len([]rune(line)) > width+1 {
 			t.Errorf("the line %q is wider than the terminal", line)

@@ -105,7 +105,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 			"kafka-vhost": "", "kafka-partitions": "257", "site": "a/b", "zone": "a/b", "standby-log-size": "-1",
 			"peer-advertise-host": "h:7672",
 			"join":                "n1:99999", "skip-entry": "-1", "repair-mode": "maybe", "bootstrap-expect": "ten", "cluster-secret-file": file, "peer-tls-cert": none, "peer-tls-key": none, "peer-tls-ca": none, "peer-tls-name": "other",
-			"default-user": strings.Repeat("u", 256), "default-pass": anyText, "load-definitions": none, "log-level": "loud", "log-format": "xml", "log-store": "paper", "dead-server-after": "1s", "offload-after": "-1s", "stream-replay-rate": "5000", "compaction-rate": "5000", "disk-free-low": "-1",
+			"default-user": strings.Repeat("u", 256), "default-pass": anyText, "load-definitions": none, "trace-url": "javascript:{trace_id}", "log-level": "loud", "log-format": "xml", "log-store": "paper", "dead-server-after": "1s", "offload-after": "-1s", "stream-replay-rate": "5000", "compaction-rate": "5000", "disk-free-low": "-1",
 			"on-damage": "cry", "heartbeat-timeout": "1ms", "election-timeout": "1ms", "pprof": "maybe", "lease-timeout": "1h", "log-write-bound": "5", "memory-watermark": "60%",
 			"backup-to": "/backups", "backup-every": "10ms", "backup-keep": "-1", "backup-recipient": "ann",
 			"oauth-issuer": "http://id.example.com", "oauth-audience": "alone", "oauth-user-claims": "email",

@@ -19,6 +19,7 @@ var guides = []string{
 	"docs/jobs/retries.md",
 	"docs/jobs/dead-letters.md",
 	"docs/jobs/find.md",
+	"docs/jobs/tracing.md",
 	"docs/jobs/run-later.md",
 	"docs/jobs/cron.md",
 	"docs/jobs/priorities.md",

@@ -18,6 +18,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/skip"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/transport/amqp"
+	management "github.com/triagemq/triagemq/transport/http"
 	"github.com/triagemq/triagemq/transport/text"
 )
 
@@ -49,27 +50,28 @@ type Config struct {
 	// ClusterSecrets holds the lines of ClusterSecretFile or of TRIAGEMQ_CLUSTER_SECRET. The node
 	// authenticates itself with the first secret, and accepts all of them.
 	ClusterSecrets   [][]byte
-	PeerTLSCert      string        // --peer-tls-cert; enables mutual TLS 1.3 between nodes
-	PeerTLSKey       string        // --peer-tls-key
-	PeerTLSCA        string        // --peer-tls-ca
-	PeerTLSName      string        // --peer-tls-name; empty to accept any name that the CA signed
-	DefaultUser      string        // --default-user
-	DefaultPass      string        // --default-pass
-	LoadDefinitions  string        // --load-definitions; a file, a directory, or empty
-	LogLevel         string        // --log-level
-	LogFormat        string        // --log-format
-	SkipEntries      skip.List     // --skip-entry; the log entries that no node can apply
-	RepairMode       bool          // --repair-mode
-	LogStore         string        // --log-store
-	DeadServerAfter  time.Duration // --dead-server-after; 0 means never
-	StandbyLogSize   int64         // --standby-log-size, in bytes
-	DiskFreeLow      int64         // --disk-free-low, in bytes; 0 disables the alarm
-	OnDamage         string        // --on-damage
-	HeartbeatTimeout time.Duration // --heartbeat-timeout
-	ElectionTimeout  time.Duration // --election-timeout; at least HeartbeatTimeout
-	LeaseTimeout     time.Duration // --lease-timeout; at most HeartbeatTimeout
-	LogWriteBound    time.Duration // --log-write-bound; a slower write ends the process
-	SQSDrain         time.Duration // --sqs-drain
+	PeerTLSCert      string              // --peer-tls-cert; enables mutual TLS 1.3 between nodes
+	PeerTLSKey       string              // --peer-tls-key
+	PeerTLSCA        string              // --peer-tls-ca
+	PeerTLSName      string              // --peer-tls-name; empty to accept any name that the CA signed
+	DefaultUser      string              // --default-user
+	DefaultPass      string              // --default-pass
+	LoadDefinitions  string              // --load-definitions; a file, a directory, or empty
+	TraceURL         management.TraceURL // --trace-url
+	LogLevel         string              // --log-level
+	LogFormat        string              // --log-format
+	SkipEntries      skip.List           // --skip-entry; the log entries that no node can apply
+	RepairMode       bool                // --repair-mode
+	LogStore         string              // --log-store
+	DeadServerAfter  time.Duration       // --dead-server-after; 0 means never
+	StandbyLogSize   int64               // --standby-log-size, in bytes
+	DiskFreeLow      int64               // --disk-free-low, in bytes; 0 disables the alarm
+	OnDamage         string              // --on-damage
+	HeartbeatTimeout time.Duration       // --heartbeat-timeout
+	ElectionTimeout  time.Duration       // --election-timeout; at least HeartbeatTimeout
+	LeaseTimeout     time.Duration       // --lease-timeout; at most HeartbeatTimeout
+	LogWriteBound    time.Duration       // --log-write-bound; a slower write ends the process
+	SQSDrain         time.Duration       // --sqs-drain
 
 	OffloadAfter    time.Duration    // --offload-after; 0 keeps messages in memory
 	MemoryWatermark memory.Watermark // --memory-watermark
@@ -202,6 +204,8 @@ func (c *Config) register(fs *flag.FlagSet) {
 		"can be repeated or separated by commas. Set the same values on all nodes. A node remembers the entries that it has skipped")
 	fs.BoolVar(&c.RepairMode, "repair-mode", c.RepairMode, "serve no clients and run no timers, "+
 		"so that you can remove a message or a queue that crashes the nodes; set it on all nodes")
+	fs.Var(&c.TraceURL, "trace-url", "`URL` of a trace in your tracing system, with {trace_id} in place of its ID; "+
+		"the web UI and \"triagemq job find\" then link each job to its trace")
 	fs.StringVar(&c.LogLevel, "log-level", c.LogLevel, "lowest `level` to log: trace, debug, info, warn or error")
 	fs.StringVar(&c.LogFormat, "log-format", c.LogFormat, "`format` of the log on standard error: text, or json for one JSON object per line")
 	fs.StringVar(&c.LogStore, "log-store", c.LogStore, "storage `engine` for the Raft log: wal or boltdb; it cannot be changed for an existing data directory")

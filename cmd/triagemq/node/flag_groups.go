@@ -22,7 +22,7 @@ func FlagGroups() []flags.Group {
 		flags.NewGroup("Backups", "backup-to backup-every backup-keep backup-recipient"),
 		flags.NewGroup("Failure detection and recovery", "heartbeat-timeout election-timeout lease-timeout log-write-bound on-damage "+
 			"skip-entry repair-mode"),
-		flags.NewGroup("Logging and profiling", "log-level log-format pprof"),
+		flags.NewGroup("Logging and profiling", "log-level log-format trace-url pprof"),
 	}
 }
 

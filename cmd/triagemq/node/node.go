@@ -421,7 +421,7 @@ func (n *Node) httpConfig() http.Config {
 	c.MessageBytesMax = min(c.MessageBytesMax, n.budget.messageBytesMax)
 	c.BodyBytesMax, c.Profiles = n.budget.httpBytes, n.cfg.Profiles
 	c.Logger, c.Topics = n.log.Named("http"), n.newTopics()
-	c.Manual, c.RepairMode = n.cfg.Manual, n.cfg.RepairMode
+	c.Manual, c.RepairMode, c.TraceURL = n.cfg.Manual, n.cfg.RepairMode, n.cfg.TraceURL
 	if n.sqs != nil {
 		c.Collectors = append(c.Collectors, n.sqs)
 	}

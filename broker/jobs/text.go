@@ -2,33 +2,61 @@ package jobs
 
 import (
 	"strings"
+	"unicode/utf8"
 
+	"github.com/triagemq/triagemq/broker/browse"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/job"
 )
 
 const (
-	// ShortTextBytesMax limits the summary of an error, and a result in a list of jobs.
+	// ShortTextBytesMax limits a result in a list of jobs.
 	ShortTextBytesMax = 1 << 10
 	// longTextsBytesMax limits the total size of the longer texts in the events of one search.
 	longTextsBytesMax = 1 << 20
+
+	ellipsis = "…"
 )
 
-// SplitError returns the first line of a worker's error as its summary, and the other lines as its
-// stack trace. If the first line is too long for a summary, the stack trace repeats it in full.
+// SplitError splits a worker's error into its summary and its stack trace. The summary is usually
+// the first line, and the stack trace has the other lines. Otherwise, as for a traceback from
+// Python, the stack trace is the whole text.
 func SplitError(text string) (summary, stackTrace string) {
-	text = strings.TrimLeft(text, "\r\n")
-	line, rest, _ := strings.Cut(text, "\n")
-	summary, isCut := Shorten(strings.TrimSuffix(line, "\r"))
-	if isCut {
-		rest = text
+	summary = fsm.ErrorSummary(text)
+	text = strings.TrimLeft(text, " \t\r\n")
+	first, rest, _ := strings.Cut(text, "\n")
+	if strings.TrimSuffix(first, "\r") == summary {
+		text = rest
 	}
-	return summary, strings.Trim(rest, "\r\n")
+	return summary, strings.Trim(text, "\r\n")
+}
+
+// LastErrorOf returns the last error of a queued job with its stack trace, which the replica has
+// even without job records. It returns "" if the error has no more than its summary.
+func LastErrorOf(m *fsm.MessageView) (text string, isCut bool) {
+	text = m.LastError()
+	if text == "" || fsm.ErrorSummary(text) != browse.FailureOf(m) {
+		return "", false // A later attempt may have failed without a report.
+	}
+	return text, len(text) > command.LongReportBytesMax-utf8.UTFMax && strings.HasSuffix(text, ellipsis)
+}
+
+// addStackTrace replaces the summary of a queued job's last error with the whole text.
+func (j *Job) addStackTrace(m *fsm.MessageView) {
+	text, isCut := LastErrorOf(m)
+	if text == "" {
+		return
+	}
+	if last := len(j.remembered) - 1; last >= 0 && j.remembered[last].Text == j.Error {
+		j.remembered[last].Text, j.remembered[last].TextCut = text, isCut
+	}
+	j.Error, j.ErrorCut = text, isCut // Job.finish splits it.
 }
 
 // Shorten cuts a text to ShortTextBytesMax, and reports whether it was longer. A text that has been
 // cut ends with an ellipsis, and shares no memory with the original.
 func Shorten(text string) (short string, isCut bool) {
-	const ellipsis = "…"
 	if len(text) <= ShortTextBytesMax {
 		return text, false
 	}
@@ -49,11 +77,16 @@ func (b *textBudget) add(events []Event, uncut *int, e Event) []Event {
 	}
 	for ; b.usedBytes > longTextsBytesMax; *uncut++ {
 		oldest := &events[*uncut]
-		if short, isCut := Shorten(oldest.Text); isCut {
-			b.usedBytes -= len(oldest.Text)
-			oldest.Text = short
-			oldest.Flags |= job.TextCut
+		short, isCut := Shorten(oldest.Text)
+		if !isCut {
+			continue
 		}
+		if oldest.IsFailure() { // The summary may be at the end.
+			short = strings.Clone(fsm.ErrorSummary(oldest.Text))
+		}
+		b.usedBytes -= len(oldest.Text)
+		oldest.Text = short
+		oldest.Flags |= job.TextCut
 	}
 	return events
 }

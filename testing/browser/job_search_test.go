@@ -19,6 +19,24 @@ const (
 	oddError   = "smtp down\nline 2 \u202egnp.exe " + markup
 )
 
+const (
+	traceID   = "4bf92f3577b34da6a3ce929d0e0e4736"
+	traceSite = "https://traces.example.org/"
+)
+
+// checkTraces checks a page that shows the job with oddError and traceID.
+func checkTraces(p *pageDriver) {
+	p.awaitText(".worker-text summary", "Stack trace (21 lines)")
+	p.check("to collapse a long stack trace", "!document.querySelector('.worker-text details').open")
+	p.click(".worker-text summary", "Stack trace")
+	p.awaitText(".worker-text details[open] pre", "line 2 U+202Egnp.exe "+markup)
+	p.check("to keep the line breaks of a stack trace",
+		`document.querySelector('.worker-text details pre').innerText.includes('>\n\tat frame\n')`)
+	p.check("to show a stack trace as plain text", isPlain)
+	p.check("to fit a stack trace on a phone screen", fitsScreen)
+	p.await("document.querySelector('.trace-link')?.href === '" + traceSite + traceID + "'")
+}
+
 // isPlain is a JavaScript expression that is true if none of those texts has taken effect.
 const isPlain = `!document.querySelector('main img') && !document.body.textContent.includes('\u202e')`
 
@@ -54,8 +72,9 @@ func checkJobSearch(t *testing.T, n *harness.Node, p *pageDriver) {
 	p.await("!document.querySelector('.gaps')")
 
 	work := startReportingWorker(t, n, "mails")
-	publish(t, n, "mails", []byte("to ada"), fields{"message_id": oddJobID, "type": oddJobType})
-	work(oddError, false)
+	trace := fields{"traceparent": "00-" + traceID + "-00f067aa0ba902b7-01"}
+	publish(t, n, "mails", []byte("to ada"), fields{"message_id": oddJobID, "type": oddJobType, "headers": trace})
+	work(oddError+strings.Repeat("\n\tat frame", 20), false)
 	api(t, n, "PUT", "vhosts/other", fields{})
 	api(t, n, "PUT", "permissions/other/guest", fields{"configure": ".*", "write": ".*", "read": ".*"})
 	api(t, n, "PUT", "queues/other/unrecorded", fields{})
@@ -64,20 +83,25 @@ func checkJobSearch(t *testing.T, n *harness.Node, p *pageDriver) {
 	p.awaitText(".story h2 .badge", "dead")
 	p.check("not to mention the job records of another virtual host above a hit", "!document.querySelector('.gaps')")
 	api(t, n, "DELETE", "vhosts/other", nil)
-	p.awaitText(".worker-text", "line 2 U+202Egnp.exe "+markup)
-	p.check("to keep the line breaks of an error",
-		`document.querySelector('.worker-text pre').innerText.includes('down\nline')`)
+	checkTraces(p)
 	p.awaitText(".timeline", "workerU+202E"+markup)
 	p.check("to show a job's texts as plain text", isPlain)
 	p.checkAccessibleNames("the result of a search")
 
+	p.click(".story a", "View message")
+	p.awaitText("pre.body", "to ada")
+	checkTraces(p)
+	p.click("p.lead a", traceID)
+	p.awaitText("h1", "Jobs of trace "+traceID)
+
 	p.click(".story button", "Replay…")
 	p.click("dialog button", "Replay 1 message")
 	p.awaitText(".story h2 .badge", "ready")
-	result := strings.Repeat("r", 1024)
-	work(result, true)
+	work(strings.Repeat("r", 20_000), true)
 	p.awaitReloadBy(func() { p.must(p.Run(p.ctx, "location.reload()", nil)) })
-	p.awaitText(".worker-text", result)
+	p.click(".worker-text summary", "Text (16")
+	p.awaitText(".worker-text details[open] pre", strings.Repeat("r", 16_000))
+	p.awaitText(".worker-text .note", "The rest of the text is missing")
 	p.awaitText(".story h2 .badge", "succeeded")
 	p.check("to join the job's queues into one story", "document.querySelectorAll('.story').length === 1")
 	p.check("to fit a job on a phone screen", fitsScreen)

@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/client"
+	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // TestFailureGroupLeadsToAttempts lets jobs fail twice with different status codes, and follows one
 // group of dead letters to the page of a job. It then searches for other jobs on the same node.
 func TestFailureGroupLeadsToAttempts(t *testing.T) {
 	t.Parallel()
-	n := startNode(t)
+	n := harness.Start(t, 1, append(quickStart(), "--trace-url", traceSite+"{trace_id}")...).Nodes[0]
 	c := openClient(t, n)
 	err := c.Declare(t.Context(), client.Topology{Queues: []client.Queue{{Name: "hooks", DeliveryLimit: 1, Retry: client.Backoff{Min: time.Millisecond, Max: time.Millisecond}}}})
 	if err != nil {

@@ -15,7 +15,10 @@ func queuedJobFields(m *fsm.MessageView, traces TraceURL) object {
 		return nil
 	}
 	id := m.Identity()
-	return objectOf(schema.JobTraces{TraceID: id.Trace().String(), TraceURL: traces.For(id.Trace())})
+	trace := id.Trace()
+	lastError, isCut := jobs.LastErrorOf(m)
+	_, stackTrace := jobs.SplitError(lastError)
+	return objectOf(schema.JobTraces{TraceID: trace.String(), TraceURL: traces.For(trace), StackTrace: stackTrace, StackTraceCut: isCut})
 }
 
 // keptJobFields returns the fields that the last event of a job adds to schema.KeptMessage.

@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"context"
 	"io"
 	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/client"
 	"github.com/triagemq/triagemq/client/clienttest"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 )
@@ -69,5 +71,46 @@ func TestPublishHintsAtWhole(t *testing.T) {
 		if code != exit.OK || strings.Contains(stderr, "use --whole") != c.want {
 			t.Errorf("publish %s of %q: exit code %d, stderr %q; want a hint: %t", c.flags, c.input, code, stderr, c.want)
 		}
+	}
+}
+
+func TestStackTraceAndTraceIDOfAFailedCommand(t *testing.T) {
+	b, c := brokerWith(t, "emails")
+	s := &jobScene{deadScene{t, b.HTTP}, c}
+	s.expect("job keep --for 1d --bodies", exit.OK, ``)
+	s.call("PUT", "policies/%2F/once", `{"pattern":"^emails$","definition":{"delivery-limit":0}}`)
+	publishWith(t, b, map[string]string{"TRACEPARENT": traceParent}, "bad\ngood\n", "emails --correlation-id both")
+	runAt(t, b, nil, io.Discard, "consume", "emails", "--count", "1", "--prefetch", "1", "--exec",
+		`grep -q good || { printf 'in main\n\tin \033[2Jsend\nboom\n' >&2; exit 1; }`)
+
+	const stackTrace = ` *\| in main\n *\|     in \\u001b\[2Jsend\n *\| boom\n`
+	s.expect("job find "+traceParent, exit.OK, `Trace ID +`+traceID+`\n.*\| boom \(exit status 1\)\n`+stackTrace+`.*: succeeded\n`)
+	s.expect("job find both --json", exit.OK, `"error": "boom \(exit status 1\)",\s+"stack_trace": "in main\\n`)
+	s.expect("dead list", exit.OK, `delivery_limit +boom \(exit status 1\) +\d`)
+	s.expect("dead show", exit.OK, `Trace ID +`+traceID+`\n.*Stack trace of the last error\n`+stackTrace)
+	if list := s.expect("job list --json", exit.OK, `.*"error": "boom.*`)[0]; strings.Contains(list, "in main") {
+		t.Errorf("a list has a stack trace: %s", list)
+	}
+	for _, action := range []string{"cancel", "replay", "run-now"} {
+		s.expect("job "+action+" "+traceID+" --yes", exit.Refused, `names a trace`)
+	}
+	s.expect("dead list", exit.OK, `1 +emails`)
+
+	publishWith(t, b, nil, "x", "emails --message-id long")
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	err := c.Consume(ctx, "emails", func(_ context.Context, d *client.Delivery) error {
+		stop()
+		d.SetResult(strings.Repeat("line\n", 4000))
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const longResult = `( *\| line\n){1000}.*The rest of the text is missing`
+	s.expect("job find long", exit.OK, longResult)
+	s.follow("long", "To see its message", `\nResult\n`+longResult)
+	if list := s.expect("job list --json --limit 1", exit.OK, `.*"result_cut": true.*`)[0]; len(list) > 8000 {
+		t.Errorf("a list of one job has %d bytes", len(list))
 	}
 }

@@ -68,7 +68,7 @@ func TestJobCanceledBeforeItsStart(t *testing.T) {
 	for _, c := range []*Consumer{{Stdout: &stdout}, {Stdout: &stdout, Command: "cat"}, {Post: &webhook.Config{}}} {
 		job.wantEffect(t, t.Context(), c, "It had not been started.")
 	}
-	if err := (&Consumer{Stdout: &stdout, Command: "cat"}).execute(job.ctx, []byte("job")); err != errNotStarted {
+	if err := (&Consumer{Stdout: &stdout, Command: "cat"}).execute(job.ctx, &client.Delivery{}, []byte("job")); err != errNotStarted {
 		t.Errorf("a command that was canceled just before its start returned %v", err)
 	}
 	if stdout.Len() > 0 {

@@ -24,7 +24,7 @@ function Folded({name, text}) {
   return html`
     <details open=${!isLong(text)}>
       <summary>${name} (${size})</summary>
-      <pre dir="ltr" tabindex="0">${text}</pre>
+      <pre dir="ltr" tabindex="0" role="group" aria-label=${name}>${text}</pre>
     </details>
   `;
 }

@@ -124,7 +124,7 @@ test-system: ## test clusters of real server processes
 
 .PHONY: test-extra
 test-extra: ## test the documentation, the web UI and the benchmark and chaos tools; tests are skipped if a program that .ci/servers installs is missing
-	$(RUN) tools docs browser
+	$(RUN) tools libraries docs browser
 
 .PHONY: test-modules
 test-modules: ## test the other Go modules; database tests are skipped unless .ci/servers has installed Redis, PostgreSQL and MariaDB

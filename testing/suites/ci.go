@@ -20,7 +20,7 @@ const (
 	docsPackages    = "docs/... testing/manual testing/helm testing/monitoring testing/servers testing/backups"
 	toolPackages    = "testing/demo testing/suites/runner testing/chaos/... cmd/triagemq-chaos cmd/triagemq-bench"
 	browserPackages = "testing/browser/..."
-	processPackages = docsPackages + " " + toolPackages + " " + browserPackages + " testing/system testing/modules"
+	processPackages = docsPackages + " " + toolPackages + " " + browserPackages + " testing/system testing/modules testing/library"
 
 	// allSeeds makes the tests named *OverSeeds run more than their first few seeds.
 	allSeeds = "TRIAGEMQ_TEST_SEEDS=all"
@@ -116,6 +116,9 @@ func checkSuites() []Suite {
 		{Name: "nextlevel-fsm", Tests: []GoTest{{Packages: "fsm", Tag: "nextlevel", Short: true, Timeout: time.Hour}}},
 		{Name: "tools", NeedsServer: true, Tests: []GoTest{{
 			Packages: toolPackages, Timeout: 20 * time.Minute, Flags: []string{"-p=2", "-parallel=4"},
+		}}},
+		{Name: "libraries", NeedsServer: true, Tests: []GoTest{{
+			Packages: "testing/library", Timeout: 9 * time.Minute, Flags: []string{"-parallel=8"},
 		}}},
 		{Name: "docs", NeedsServer: true, Tests: []GoTest{{
 			Packages: docsPackages, Timeout: 20 * time.Minute, Flags: []string{"-p=3", "-parallel=4"},

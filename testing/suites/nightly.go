@@ -25,6 +25,8 @@ func Nightly() []Suite {
 		}}}),
 		inGroup("ha", Suite{Name: "ha", NeedsServer: true, FreshSeed: true, Tests: []GoTest{{
 			Packages: "testing/system", Tag: "ha", Run: "^TestHA", Skip: "^TestHAUpgrade", Timeout: 150 * time.Minute, Resume: ByTest,
+		}, {
+			Packages: "testing/library", Tag: "ha", Run: "^TestHA", Timeout: time.Hour, Resume: ByTest,
 		}}}),
 		inGroup("root", rootSuites()...),
 		inGroup("chaos", chaosSuites()...),

@@ -442,8 +442,8 @@ func ExampleMessage_delay() {
 	// <nil>
 }
 
-// This example publishes the rows of an outbox table. Each row is enqueued only once, even if the
-// program restarts and publishes it again.
+// This example numbers the rows of an outbox table, which needs no idempotency key for each row.
+// Each row is enqueued only once, even if the program restarts and publishes it again.
 func ExamplePublisherConfig_outbox() {
 	ctx := context.Background()
 	c, err := client.Open(ctx, client.Config{Endpoints: cluster()})

@@ -88,19 +88,19 @@ func TestJobsThatCannotSucceedAreRejected(t *testing.T) {
 		{job.Name, ` {"added":1}`, "its result cannot be encoded"},
 	} {
 		publish(t, c, client.Message{Key: job.Queue, Type: test.name, Body: []byte(test.body)})
-		if got := nextDeadLetter(t, c).FailureReason(); !strings.Contains(got, test.reason) {
+		awaitDeadLetter(t, c)
+		if got := clienttest.Next(t, c, "triagemq.dead").FailureReason(); !strings.Contains(got, test.reason) {
 			t.Errorf("the job %q %s failed with %q, want %q", test.name, test.body, got, test.reason)
 		}
 	}
 }
 
-func nextDeadLetter(t *testing.T, c *client.Client) *client.Delivery {
+func awaitDeadLetter(t *testing.T, c *client.Client) {
 	t.Helper()
 	eventually(t, "a dead letter", func() bool {
 		state, err := c.QueueState(t.Context(), "triagemq.dead")
 		return err == nil && state.Ready > 0
 	})
-	return clienttest.Next(t, c, "triagemq.dead")
 }
 
 func TestInvalidJobsAreNotSent(t *testing.T) {

@@ -26,8 +26,7 @@ type PublisherConfig struct {
 	// Producer is a stable name, of at most 200 bytes, that extends deduplication across restarts
 	// of your program. If it is set, you must number each message with Message.Sequence. The broker
 	// enqueues each number only once. Do not use the row IDs of a database, which are not in the
-	// order of commits and repeat after a restore. Message.IdempotencyKey is simpler, and suits an
-	// outbox.
+	// order of commits and repeat after a restore. For an outbox, use Message.IdempotencyKey.
 	//
 	// If Producer is empty, the Publisher generates a name and numbers the messages itself. That
 	// prevents duplicates only for the lifetime of the Publisher. See

@@ -133,6 +133,7 @@ func (s *scene) awaitQueueThat(what string, matches func(amqp.Queue) bool) {
 // jobStatus is the broker's view of a job.
 type jobStatus struct {
 	State, Error, Result string
+	StackTrace           string `json:"stack_trace"`
 }
 
 // awaitState waits until a job is in one of the states.

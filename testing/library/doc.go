@@ -15,6 +15,7 @@
 //	op       effect                                      event with the request's ref
 //	enqueue  enqueues a job                              reply, with outcome, id and error
 //	cancel   cancels the job id in queue                 reply, with outcome and error
+//	wait     waits for the end of the job id in queue    reply, with outcome, state and result
 //	work     runs the jobs named in types, from queue    stopped, with an error if the worker failed
 //	release  lets the waiting handler of job id go on    none
 //
@@ -22,13 +23,14 @@
 //
 // # Jobs
 //
-// Each handler first writes the event started, with the job's id and attempt. To wait, a handler
-// prepares for a release, writes the event waiting with id and at, and blocks until the release.
+// Every event of a handler has the job's id. Each handler first writes the event started, with the
+// attempt. To wait at a place, it prepares for a release, writes the event waiting with the place
+// in at, and blocks until the release.
 //
 //	name   arguments  behavior
 //	echo   value      Returns value as its result.
 //	fail   message    Throws an exception or panics, with the message.
-//	hold   none       Waits at "hold". If it learns that it is canceled, it writes canceled with id.
+//	hold   none       Waits at "hold". If it learns that it is canceled, it writes canceled.
 //	steps  items      Runs the steps first, loop and last.
 //
 // The steps first and last wait at their names. The step loop has an integer cursor that starts at

@@ -49,6 +49,8 @@ type Event struct {
 	ID      string  `json:"id,omitempty"`
 	Attempt int     `json:"attempt,omitempty"`
 	At      string  `json:"at,omitempty"`
+	State   string  `json:"state,omitempty"`
+	Result  string  `json:"result,omitempty"` // a JSON text
 }
 
 // Outcome is the result of a call, as the library reports it to the application.

@@ -12,8 +12,12 @@ func result(s *scene, other language) {
 	other.start(s.T, s.node.URL()).work(s.queue, "echo")
 	for _, value := range []string{portableValue, `"` + strings.Repeat("x", 16<<10-2) + `"`} {
 		id := d.enqueue(newJob(s.queue, "echo", `{"value":`+value+`}`))
-		s.expectJSON("the result", s.awaitState(id, "succeeded").Result, value)
+		end := d.expectOutcome(d.send(Request{Op: "wait", Queue: s.queue, ID: id}), Confirmed)
+		expectEqual(s.T, "the state", end.State, "succeeded")
+		s.expectJSON("the result that the library reads", end.Result, value)
+		s.expectJSON("the result that the broker has", s.awaitState(id, "succeeded").Result, value)
 	}
+	d.expectOutcome(d.send(Request{Op: "wait", Queue: s.queue, ID: "no-such-job"}), Refused)
 }
 
 func unknownType(s *scene) {
@@ -43,7 +47,7 @@ func badBody(s *scene) {
 	} {
 		p.MessageId = fmt.Sprint("bad-", i)
 		s.publish(p)
-		if s.awaitState(p.MessageId, "dead", "dead_lettered").Error == "" {
+		if s.awaitState(p.MessageId, "dead").Error == "" {
 			s.Errorf("the job %q with the body %s has no error", p.Type, p.Body)
 		}
 	}
@@ -58,10 +62,9 @@ func errorWithTrace(s *scene) {
 	id := d.enqueue(newJob(s.queue, "fail", `{"message":"out of paper"}`))
 	d.expectStart(id, 1)
 	d.expectStart(id, 2)
-	text := s.awaitState(id, "dead", "dead_lettered").Error
-	summary, trace, _ := strings.Cut(text, "\n")
-	if !strings.Contains(summary, "out of paper") || !strings.Contains(trace, "fail") {
-		s.Errorf("the error is %q, want a summary and then a trace that names the handler", text)
+	status := s.awaitState(id, "dead")
+	if !strings.Contains(status.Error, "out of paper") || !strings.Contains(status.StackTrace, "fail") {
+		s.Errorf("the job is %+v, want the message in its error, and a trace that names the handler", status)
 	}
 }
 

@@ -58,6 +58,9 @@ func (p *driver) serve(r library.Request) {
 	case "cancel":
 		err := p.cancel(ctx, r)
 		p.write(library.Event{Event: "reply", Ref: r.Ref, Outcome: outcomeOf(err), Error: textOf(err)})
+	case "wait":
+		status, err := p.waitForJob(ctx, r)
+		p.write(library.Event{Event: "reply", Ref: r.Ref, State: status.State, Result: status.Result, Outcome: outcomeOf(err), Error: textOf(err)})
 	case "work":
 		p.write(library.Event{Event: "stopped", Ref: r.Ref, Error: textOf(p.work(r))})
 	case "release":
@@ -105,6 +108,14 @@ func (p *driver) cancel(ctx context.Context, r library.Request) error {
 		return err
 	}
 	return c.CancelJob(ctx, r.Queue, r.ID)
+}
+
+func (p *driver) waitForJob(ctx context.Context, r library.Request) (client.JobStatus, error) {
+	c, err := p.connect()
+	if err != nil {
+		return client.JobStatus{}, err
+	}
+	return c.WaitForJob(ctx, r.Queue, r.ID)
 }
 
 func (p *driver) work(r library.Request) error {

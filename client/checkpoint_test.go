@@ -72,7 +72,7 @@ func TestCheckpointFailures(t *testing.T) {
 		manage(t, b, http.MethodPut, "permissions/small/guest", `{"configure":".*","write":".*","read":".*"}`)
 		_, next := holdJobs(t, open(t, client.Config{Endpoints: []string{b.URL}, VirtualHost: "small"}), client.ConsumerConfig{Queue: "q"})
 		job := next()
-		manage(t, b, http.MethodPut, "vhost-limits/small/max-metadata-bytes", `{"value":1}`)
+		manage(t, b, http.MethodPut, "vhost-limits/small/max-metadata-bytes", `{"value":0}`)
 		expectError(t, job.SaveCheckpoint(t.Context(), value), client.ErrQuotaExceeded)
 		if job.Checkpoint() != nil {
 			t.Errorf("the delivery has the refused checkpoint %q", job.Checkpoint())
@@ -119,13 +119,15 @@ func TestCheckpointFailures(t *testing.T) {
 }
 
 func TestRejectedJobKeepsItsLongError(t *testing.T) {
-	c := connect(t, clienttest.Start(t))
+	b := clienttest.Start(t)
+	c := connect(t, b)
+	manage(t, b, http.MethodPut, "job-records/%2F", `{"keep_millis":86400000}`)
 	_, next := holdJobs(t, c, client.ConsumerConfig{Queue: "q"})
 	next().outcome <- client.Reject(errorWithStack{})
 	awaitDeadLetter(t, c)
 	status, err := c.JobStatus(t.Context(), "q", "q")
 	if err != nil || status.Error != "out of paper" || status.StackTrace != (errorWithStack{}).StackTrace() {
-		t.Errorf("the status is %.200v, %v, want the error with its whole stack trace", status, err)
+		t.Errorf("JobStatus() has the error %q and a trace of %d bytes (%v), want the whole trace", status.Error, len(status.StackTrace), err)
 	}
 }
 

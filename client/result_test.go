@@ -38,7 +38,7 @@ func TestResult(t *testing.T) {
 	}{
 		{c, client.ConsumerConfig{Queue: "plain"}, "sent", "sent"},
 		{c, client.ConsumerConfig{Queue: "tx", Transactional: true}, "sent", "sent"},
-		{c, client.ConsumerConfig{Queue: "long"}, strings.Repeat("€", 1<<20), strings.Repeat("€", 340) + "…"},
+		{c, client.ConsumerConfig{Queue: "long"}, strings.Repeat("€", 1<<20), strings.Repeat("€", 5460) + "…"},
 		{open(t, client.Config{Endpoints: []string{older.URL()}}), client.ConsumerConfig{Queue: "older"}, "sent", ""},
 	} {
 		queue := test.conf.Queue

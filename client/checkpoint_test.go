@@ -70,12 +70,20 @@ func TestCheckpointFailures(t *testing.T) {
 	t.Run("refused", func(t *testing.T) {
 		manage(t, b, http.MethodPut, "vhosts/small", `{}`)
 		manage(t, b, http.MethodPut, "permissions/small/guest", `{"configure":".*","write":".*","read":".*"}`)
-		_, next := holdJobs(t, open(t, client.Config{Endpoints: []string{b.URL}, VirtualHost: "small"}), client.ConsumerConfig{Queue: "q"})
-		job := next()
+		small := open(t, client.Config{Endpoints: []string{b.URL}, VirtualHost: "small"})
+		_, next := holdJobs(t, small, client.ConsumerConfig{Queue: "q"})
+		job, large := next(), make([]byte, client.CheckpointBytesMax)
 		manage(t, b, http.MethodPut, "vhost-limits/small/max-metadata-bytes", `{"value":0}`)
-		expectError(t, job.SaveCheckpoint(t.Context(), value), client.ErrQuotaExceeded)
+		err := job.SaveCheckpoint(t.Context(), large)
+		for jobs := 1; err == nil && jobs < 1000; jobs++ { // This uses up the reserve for checkpoints.
+			job.outcome <- client.Snooze(time.Hour)
+			publish(t, small, client.Message{Key: "q"})
+			job = next()
+			err = job.SaveCheckpoint(t.Context(), large)
+		}
+		expectError(t, err, client.ErrQuotaExceeded)
 		if job.Checkpoint() != nil {
-			t.Errorf("the delivery has the refused checkpoint %q", job.Checkpoint())
+			t.Errorf("the delivery has the refused checkpoint %.20q", job.Checkpoint())
 		}
 		manage(t, b, http.MethodDelete, "vhost-limits/small/max-metadata-bytes", "")
 		expectError(t, job.SaveCheckpoint(t.Context(), value), nil)

@@ -26,7 +26,7 @@ func (d *jobDriver) checkpointOnLease(h command.Handle, value string, want Code)
 	d.request(c, want)
 }
 
-// newCheckpointDriver returns a driver whose job "a" is running in "q", with the checkpoint "step 1".
+// newCheckpointDriver returns a driver whose job "a" runs in "q" with the checkpoint "step 1".
 func newCheckpointDriver(t *testing.T, arguments content.Table) *jobDriver {
 	d := newJobDriverAt(t, feature.Checkpoints, arguments)
 	d.keep(command.JobKeeping{})

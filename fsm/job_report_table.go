@@ -58,8 +58,8 @@ type reportList struct {
 type reportUsage struct{ count, textBytes int }
 
 const (
-	// A list may always have reportListBytesMax of text. From feature.LongReports on, it may have up
-	// to longReportListBytesMax, as long as all lists together stay within allReportsBytesMax.
+	// A list may always have reportListBytesMax of text. From feature.LongReports on, it may have
+	// up to longReportListBytesMax, as long as all lists together stay within allReportsBytesMax.
 	reportListBytesMax     = 2 << 20
 	longReportListBytesMax = 32 << 20
 	allReportsBytesMax     = 64 << 20

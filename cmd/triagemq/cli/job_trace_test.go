@@ -114,3 +114,31 @@ func TestStackTraceAndTraceIDOfAFailedCommand(t *testing.T) {
 		t.Errorf("a list of one job has %d bytes", len(list))
 	}
 }
+
+func TestPublishWithJobKeys(t *testing.T) {
+	b, c := brokerWith(t, "q")
+	for _, step := range []struct {
+		input, flags string
+		code         int
+		stderr       string
+		ready        int
+	}{
+		{"a\nb\n", "--idempotency-key k", exit.OK, "", 2},
+		{"a\nb\nc\n", "--idempotency-key k", exit.OK, "", 3},
+		{"a\n", "--unique-key u", exit.OK, "", 4},
+		{"a\n", "--unique-key u", exit.OK, "", 4},
+		{"a\nb\n", "--unique-key v", exit.Usage, "take one message", 5},
+		{"a\nb\n", "--debounce-id d --debounce-for 1h", exit.Usage, "take one message", 5},
+		{"a\n", "--debounce-id d", exit.Usage, "must be used together", 5},
+		{"a\n", "--debounce-id d --debounce-for 1h --unique-key w", exit.Usage, "only one of", 5},
+		{"a\n", "--idempotency-key " + strings.Repeat("k", 241), exit.Usage, "at most 240 bytes", 5},
+	} {
+		code, stderr := publishWith(t, b, nil, step.input, "q "+step.flags)
+		if code != step.code || !strings.Contains(stderr, step.stderr) {
+			t.Errorf("publish %s: exit code %d, stderr %q; want %d and %q", step.flags, code, stderr, step.code, step.stderr)
+		}
+		if got := readyCount(t, c, "q"); got != step.ready {
+			t.Fatalf("after publish %s, %d messages are ready, want %d", step.flags, got, step.ready)
+		}
+	}
+}

@@ -61,7 +61,7 @@ func (t *target) extend(events []Event) (extended bool) {
 		switch {
 		case isSought(e.MessageID) || isSought(e.CorrelationID) || isSought(e.TaskID):
 		case t.hasTrace() && e.Trace == t.trace:
-			// The trace lasts too, but Celery's reports come after the ack and have only the task ID.
+			// The trace lasts too, but Celery's late reports have only the task ID.
 			if e.TaskID != "" && len(t.ids) <= JobsMax {
 				t.ids, extended = append(t.ids, e.TaskID), true
 			}

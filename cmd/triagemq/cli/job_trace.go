@@ -10,8 +10,8 @@ import (
 
 const textCut = "(The rest of the text is missing, because it was too long.)"
 
-// printWorkerText prints an error with its stack trace, or a result. Each line has a margin, so that
-// none can pass for a line of the report.
+// printWorkerText prints an error with its stack trace, or a result. Each line has a margin, so
+// that none can pass for a line of the report.
 func printWorkerText(w io.Writer, indent, text, stackTrace string, isCut bool) {
 	margin := indent + "| "
 	for _, part := range []string{text, stackTrace} {

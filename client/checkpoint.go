@@ -24,8 +24,8 @@ var (
 	ErrCheckpointTooLarge = fmt.Errorf("client: a checkpoint is limited to %d bytes", CheckpointBytesMax)
 
 	// ErrShuttingDown means that the job's checkpoint is saved, and that its consumer is shutting
-	// down. A handler that returns this error, or one that wraps it, snoozes the job. Another worker
-	// then resumes the job at once, and no failure is counted.
+	// down. A handler that returns this error, or one that wraps it, snoozes the job. Another
+	// worker then resumes the job at once, and no failure is counted.
 	ErrShuttingDown error = &dispositionError{cause: errors.New("the worker is shutting down"), snooze: true}
 
 	errHandlerReturned = errors.New("client: cannot save a checkpoint after the handler has returned")

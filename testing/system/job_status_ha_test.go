@@ -122,13 +122,19 @@ func TestHAJobStatusWaitsThroughAFailover(t *testing.T) {
 		waiters.Go(func() { wantResult(getJobStatus(follower, id, "60s")) })
 		waiters.Go(func() { wantResult(app.WaitForJob(ctx, recordedQueue, id)) })
 	}
-	check(t, harness.Poll(ctx, func() error {
-		for _, n := range []*harness.Node{leader, follower} {
-			metrics, err := n.Metrics(ctx)
-			if !strings.Contains(metrics, "\ntriagemq_job_status_waiting 1000\n") && !t.Failed() {
-				return fmt.Errorf("not all requests are waiting on %s (error: %v)", n.Name, err)
-			}
+	check(t, harness.Poll(within(t, 40*time.Second), func() error {
+		waiting, total := map[string]int{}, 0
+		for _, n := range m.c.Nodes { // The client also dials other nodes if the leader is slow.
+			metrics, _ := n.Metrics(ctx)
+			_, rest, _ := strings.Cut(metrics, "\ntriagemq_job_status_waiting ")
+			value, _, _ := strings.Cut(rest, "\n")
+			waiting[n.Name], _ = strconv.Atoi(value)
+			total += waiting[n.Name]
 		}
+		if total != 2*jobs {
+			return fmt.Errorf("the waiting requests are %v, want %d in total", waiting, 2*jobs)
+		}
+		t.Logf("the waiting requests are %v, and the leader is %s", waiting, leader.Name)
 		return nil
 	}))
 

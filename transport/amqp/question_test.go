@@ -163,3 +163,23 @@ func TestNodesAreListedWhilePublishersAreBlocked(t *testing.T) {
 		}
 	}
 }
+
+func TestAnswerHasLongTexts(t *testing.T) {
+	a := newAsker(t)
+	run := func(id, text string, failed bool) {
+		a.send("", "q", amqp091.Publishing{MessageId: id})
+		d, _, err := a.Get("q", false)
+		must(t, err)
+		report := amqp091.Publishing{Body: []byte(text), Headers: amqp091.Table{headerJobFailed: failed}}
+		a.send(command.ReportExchange, strconv.FormatUint(d.DeliveryTag, 10), report)
+		must(t, d.Ack(false))
+		a.ask("q", id, amqp091.Table{headerJobID: id, headerJobWait: 60_000})
+	}
+	whole := strings.Repeat("x", 16<<10)
+	run("whole", whole, false)
+	a.wantAnswer("whole", statusExchange, `"result":"`+whole+`","records"`)
+	run("cut", whole+"y", false)
+	a.wantAnswer("cut", statusExchange, `…","result_cut":true`)
+	run("failed", "no such user\n"+whole, true)
+	a.wantAnswer("failed", statusExchange, `"state":"failed","finished":true,"attempt":1,"error":"no such user","stack_trace":"xxx`)
+}

@@ -56,7 +56,8 @@ type JobStatus struct {
 
 // JobStatus returns the state, the progress, the error and the result of the job that has a
 // Message.ID in a queue. It needs read permission on the queue, and finds every job whose publish
-// was confirmed before the call. If the connection is lost, it asks another node, until ctx is done.
+// was confirmed before the call. If the connection is lost, it asks another node, until ctx is
+// done.
 //
 // An error that wraps [ErrRefused] means that the broker has refused the request, or does not
 // support it. It also wraps [ErrJobNotFound] if the queue has neither the job nor a record of it.

@@ -30,8 +30,8 @@ const (
 	cellOffsetMask = 1<<cellHashShift - 1
 )
 
-// eventTable maps a queue and a job ID to the offsets of events. The low bits of its cells are those
-// of an offset, instead of a place and a slot.
+// eventTable maps a queue and a job ID to the offsets of events. The low bits of its cells are
+// those of an offset, instead of a place and a slot.
 type eventTable struct {
 	sizeBytes atomic.Int64
 	usedAt    time.Time // guarded by eventTables.mu

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -70,5 +71,16 @@ func TestEventTableFollowsNewRecords(t *testing.T) {
 	r.status(jobID(0))
 	r.maintainTables(t.Context(), time.Now())
 	r.each(&command.ForgetJobs{VHost: "/"}, publishID("a"), get, ack)
+	r.wantStatus(Status{State: Succeeded, Finished: true, Attempt: 1})
+}
+
+func TestEventTableSkipsNothingThatItCouldNotRead(t *testing.T) {
+	r := newReplica(t)
+	r.runMany(0, 1)
+	r.status(jobID(0))
+	r.each(publishID("a"), get, ack)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	r.maintainTable(ctx, r.tables.use("/"), "/", tableEventsMax)
 	r.wantStatus(Status{State: Succeeded, Finished: true, Attempt: 1})
 }

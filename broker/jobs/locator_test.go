@@ -10,6 +10,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // publishMany publishes the jobs with the numbers from first up to but not including next.
@@ -272,4 +273,38 @@ func BenchmarkStatus(b *testing.B) {
 	r.maintainTables(b.Context(), time.Now())
 	run(r, "finished", anyJob)
 	run(r, "finished/unknown", unknown)
+}
+
+func TestLocatorChecksItsCandidates(t *testing.T) {
+	r := newReplica(t)
+	r.each(publishID("a"))
+	r.status("a")
+	for _, x := range r.locator.indexOf("/").lists {
+		x.add(x.buckets[0][0]&cellOffsetMask | newCell(r.locator.ofID([]byte("b")), store.ID{}, 0)&^cellOffsetMask)
+	}
+	_, err := r.Status(t.Context(), asAdmin, "q", "b", 0)
+	wantCode(t, err, StatusNoJob, "'b'")
+}
+
+// A large purge removes its messages over several log entries.
+func TestStatusDuringAPurge(t *testing.T) {
+	const jobs = 50_000
+	r := newReplica(t)
+	r.publishMany(0, jobs)
+	r.each(get)
+	r.status(jobID(0))
+	r.apply(purge)
+	if lists := r.state.JobListsOf(r.sourceOf("q")); len(lists) != 2 || lists[0].Len() < 2 {
+		t.Fatal("the purge has already finished")
+	}
+	if got := r.status(jobID(0)).State; got != Unacked {
+		t.Errorf("the running job is %s", got)
+	}
+	_, err := r.Status(t.Context(), asAdmin, "q", jobID(jobs-1), 0)
+	wantCode(t, err, StatusNoJob, "no job")
+}
+
+func (r *replica) sourceOf(queue string) uint64 {
+	places, _, _ := r.state.JobPlaces(asAdmin, queue)
+	return places.Own[0].Source()
 }

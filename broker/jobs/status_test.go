@@ -160,3 +160,9 @@ func TestStatusReadsOnlyTheRecordsThatItNeeds(t *testing.T) {
 		t.Errorf("a job that has just ended took %d reads", r.reads)
 	}
 }
+
+func TestStatusKeepsAnEarlierError(t *testing.T) {
+	r := newReplica(t)
+	r.each(publishID("a"), get, retry("timeout", 0), get, &command.NackBecause{Ref: channel, Multiple: true})
+	r.wantStatus(Status{State: Dead, Finished: true, Attempt: 2, Error: "timeout", Reason: "rejected", WentTo: "dlq"})
+}

@@ -58,8 +58,8 @@ type EventPage struct {
 	Missed bool     // events at the requested position have been deleted
 }
 
-// Events returns up to limit events from a position on. It starts at the oldest event if from is
-// the zero value, or if its event has been deleted.
+// Events returns up to limit events from a position on, or fewer if their texts are long. It starts
+// at the oldest event if from is the zero value, or if its event has been deleted.
 func (f *Finder) Events(ctx context.Context, scope Scope, from RecordID, limit int) (page EventPage, err error) {
 	s := f.newSearch(ctx, scope)
 	v := &s.records.Stream
@@ -75,15 +75,18 @@ func (f *Finder) Events(ctx context.Context, scope Scope, from RecordID, limit i
 	if start >= v.Next {
 		return page, nil
 	}
+	textBytes, isFull := 0, false
 	err = f.scan(ctx, v.Serial, span{start, v.Next}, func(r *stream.Record, e *job.Event) bool {
 		if s.isVisible(r, e) {
 			page.Events = append(page.Events, copyEvent(s.series, r, e))
+			textBytes += len(e.Text)
 		}
 		page.Next.Offset = r.Next()
-		return len(page.Events) < limit
+		isFull = len(page.Events) >= limit || textBytes >= longTextsBytesMax
+		return !isFull
 	})
 	switch {
-	case err == nil && len(page.Events) < limit: // A recovery may have lost the last offsets.
+	case err == nil && !isFull: // A recovery may have lost the last offsets.
 		page.Next.Offset = v.Next
 	case page.Next.Offset > start || errors.Is(err, segment.ErrGone):
 		err = nil // The next call reports an error that remains.

@@ -105,6 +105,7 @@ func liveJob(m *fsm.MessageView, id *job.Identity) *Job {
 	j.Debounced = m.IsDebounced()
 	j.Error = browse.FailureOf(m)
 	j.remembered = rememberedFailures(m)
+	j.addStackTrace(m)
 	if m.Held {
 		j.Deliveries++
 		current := Attempt{Delivery: j.Deliveries, StartedMillis: m.Hold.SinceMillis, Running: true}

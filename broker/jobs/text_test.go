@@ -29,6 +29,23 @@ func longReport(tag uint64, text string) command.Command {
 	return &command.LongReport{ExtendedReport: command.ExtendedReport{Report: report}}
 }
 
+func TestADeadLetterHasItsStackTraceWithoutRecords(t *testing.T) {
+	fill := strings.Repeat("x", command.LongReportBytesMax-len("boom\n…"))
+	for stackTrace, wantCut := range map[string]bool{"  at a…": false, fill + "xxx": false, fill + "…": true} {
+		r := newTracingReplica(t)
+		r.each(&command.KeepJobs{VHost: "/"}, publishID("a"), get, longReport(1, "boom\n"+stackTrace), &command.Nack{Ref: channel, Tag: 1})
+		result := r.find("a")
+		wantJobs(t, result, "dlq dead 1 boom")
+		j := result.Jobs[0]
+		if j.StackTrace != stackTrace || j.ErrorCut != wantCut {
+			t.Errorf("the stack trace is %.20q (cut: %t), want %.20q (cut: %t)", j.StackTrace, j.ErrorCut, stackTrace, wantCut)
+		}
+		if step := j.Timeline()[0]; step.Detail != "boom" || step.StackTrace != stackTrace || step.Cut != wantCut {
+			t.Errorf("the first step has %.20q and %.20q (cut: %t)", step.Detail, step.StackTrace, step.Cut)
+		}
+	}
+}
+
 func TestASearchKeepsOnlyTheNewestLongTexts(t *testing.T) {
 	const attempts, jobCount = 2 * longTextsBytesMax / command.LongReportBytesMax / 4, 4
 	text := "boom\n" + strings.Repeat("x", command.LongReportBytesMax-len("boom\n"))
@@ -55,5 +72,10 @@ func TestASearchKeepsOnlyTheNewestLongTexts(t *testing.T) {
 				t.Fatalf("attempt %d of job %d has %d bytes (cut: %t), want %d (cut: %t)", a.Number, i, len(a.Text), a.TextCut, len(want), wantCut)
 			}
 		}
+	}
+
+	page, err := r.Events(t.Context(), asAdmin, RecordID{}, eventsMax)
+	if want := attempts * jobCount / 2; err != nil || len(page.Events) != want || !page.More || page.Next.Offset != uint64(want) {
+		t.Errorf("the first page has %d events and continues at %v (%v), want %d", len(page.Events), page.Next, err, want)
 	}
 }

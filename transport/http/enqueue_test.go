@@ -254,6 +254,7 @@ func TestEnqueueNeedsTheJobHeaders(t *testing.T) {
 		{"PUT", "vhosts/%2F", `{"job_headers":false}`, 204, ""},
 		enqueueStep("q", `"run_in":5`, 400, `\"run_in\" has no effect, because vhost '/' has turned the job headers off`),
 		enqueueStep("q", `"unique_key":"u"`, 400, "turned the job headers off"),
+		publishWithHeaders("q", `{"x-job-unique-key":""}`, 200, ""),
 		enqueueStep("q", `"key_weight":2,"headers":{"x-run-in":"mine"}`, 201, ""),
 	})
 	guestWith(s, idempotencyHeader, "k").want(t, "POST", enqueuePath, jobText("q", ""), 400, "turned the job headers off")
@@ -267,6 +268,8 @@ func TestEnqueueDuringAnUpgrade(t *testing.T) {
 		enqueueStep("q", `"batch":"b"`, 409, "x-batch"),
 		enqueueStep("q", `"idempotency_key":"k"`, 409, "an idempotency key"),
 		enqueueStep("q", `"unique_key":"k"`, 409, "a unique key"),
+		publishWithHeaders("q", `{"x-job-unique-key":"k"}`, 409, "a unique key"),
+		publishWithHeaders("q", `{"x-job-unique-key":""}`, 400, "expected 1 to 255 bytes"),
 		enqueueStep("q", `"debounce_id":"d","debounce_for":5`, 409, "a debounce period"),
 		enqueueStep("q", "", 201, ""),
 	})

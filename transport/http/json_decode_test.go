@@ -3,6 +3,7 @@ package http
 import (
 	"encoding/json"
 	"fmt"
+	"net/http/httptest"
 	"strings"
 	"testing"
 )
@@ -78,7 +79,7 @@ func FuzzBody(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
-	r := &request{server: &Server{cfg: Default()}}
+	r := &request{server: &Server{cfg: Default()}, http: httptest.NewRequest("POST", "/", nil)}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		check := func(_ any, err error) {
 			if err != nil && toAPIError(err).status != 400 {

@@ -128,6 +128,9 @@ func (r *request) parsePublish(exchange string, body fields) (*command.Publish, 
 	if err := r.checkBatchHeaders(properties); err != nil {
 		return nil, err
 	}
+	if err := r.checkJobKeys(properties); err != nil {
+		return nil, err
+	}
 	return &command.Publish{
 		Exchange: []byte(exchange), RoutingKey: []byte(key), Mandatory: true, Confirm: 1, Priority: p.Priority, Properties: properties, Body: payload,
 	}, nil
@@ -155,6 +158,19 @@ func (r *request) checkBatchHeaders(properties []byte) error {
 		return badRequest(fault + fsm.JobHeadersAdvice)
 	}
 	return r.refuseEarlyJobHeader(fsm.BatchEarly)
+}
+
+// checkJobKeys refuses a message whose idempotency key, unique key or debounce period is invalid,
+// or would be ignored.
+func (r *request) checkJobKeys(properties []byte) error {
+	found, _ := content.Scan(properties) // They were validated.
+	if !found.Keys || r.hasPlainHeaders(r.vhost()) {
+		return nil
+	}
+	if fault := fsm.JobKeysFault(&found); fault != "" {
+		return badRequest(fault + fsm.JobHeadersAdvice)
+	}
+	return r.refuseEarlyJobHeader(fsm.JobKeysEarly)
 }
 
 // takePayload decodes the payload, and removes it from body so that its text can be freed.

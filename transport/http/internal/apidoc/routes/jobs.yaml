@@ -1,8 +1,8 @@
 title: Jobs
 description: >-
-  These routes enqueue jobs, find them and read their records. A search covers only the queues that you may read.
-  Without a virtual host in the path, it covers every virtual host in which you have permissions.
-  See docs/jobs/find.md.
+  These routes enqueue jobs, find them and read their records. A search covers only the queues that
+  you may read. Without a virtual host in the path, it covers every virtual host in which you have
+  permissions. See docs/jobs/find.md.
 parameters:
   queue: Selects the jobs of one queue.
   type: Selects the jobs of one type.
@@ -42,7 +42,8 @@ operations:
       wait: How long to wait for the job's end, such as `10s`. The maximum is `60s`.
     description: >-
       Returns the state, progress, error and result of one job. It needs the read permission on the
-      queue. If the wait ends first, the response has the job's current state.
+      queue. If the wait ends first, the response has the job's current state. See
+      docs/jobs/status.md.
 
   - summary: Find a job by its ID
     routes:

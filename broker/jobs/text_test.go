@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/job"
 )
 
 func TestSplitError(t *testing.T) {
@@ -77,5 +78,20 @@ func TestASearchKeepsOnlyTheNewestLongTexts(t *testing.T) {
 	page, err := r.Events(t.Context(), asAdmin, RecordID{}, eventsMax)
 	if want := attempts * jobCount / 2; err != nil || len(page.Events) != want || !page.More || page.Next.Offset != uint64(want) {
 		t.Errorf("the first page has %d events and continues at %v (%v), want %d", len(page.Events), page.Next, err, want)
+	}
+}
+
+func TestTheBudgetCutsOnlyLongTexts(t *testing.T) {
+	short, long := strings.Repeat("s", ShortTextBytesMax), strings.Repeat("l", longTextsBytesMax)
+	var budget textBudget
+	var events []Event
+	uncut := 0
+	for _, text := range []string{short, long, long} {
+		events = budget.add(events, &uncut, Event{Text: text})
+	}
+	for i, want := range []Event{{Text: short}, {Text: long[:ShortTextBytesMax-3] + "…", Flags: job.TextCut}, {Text: long}} {
+		if got := events[i]; got != want {
+			t.Errorf("event %d has %d bytes and the flags %d, want %d and %d", i, len(got.Text), got.Flags, len(want.Text), want.Flags)
+		}
 	}
 }

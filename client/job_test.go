@@ -157,6 +157,7 @@ func TestEnqueueRestoresADeclaredQueue(t *testing.T) {
 	c := connect(t, b)
 	job := client.Job[numberArgs]{Name: "a", Queue: "short"}
 	declare(t, c, client.Topology{Queues: []client.Queue{{Name: job.Queue, DeliveryLimit: 3}}})
+	enqueue(t, c, job, numberArgs{}) // A new connection would declare the queue by itself.
 	deleteQueue(t, b, job.Queue)
 	enqueue(t, c, job, numberArgs{})
 	declare(t, connect(t, b), client.Topology{Queues: []client.Queue{{Name: job.Queue, DeliveryLimit: 3}}})

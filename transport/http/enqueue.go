@@ -75,7 +75,8 @@ func (r *request) parseJobs() ([]newJob, error) {
 
 // checkJobs checks the jobs against the state. To save a round trip to the leader, a single job is
 // first checked against this node's state, which may be behind. The state machine checks its queue
-// and the user's permission again. An array cannot rely on that, because it could be stored in part.
+// and the user's permission again. An array cannot rely on that, because it could be stored in
+// part.
 func (h *enqueueHandlers) checkJobs(ctx context.Context, r *request, jobs []newJob) (*enqueueSettings, error) {
 	if len(jobs) == 1 {
 		if settings := r.readEnqueueSettings(jobs); settings.check(&jobs[0]) == nil {

@@ -32,8 +32,8 @@ type JobStatus struct {
 	WentTo string `json:"went_to,omitempty"`
 	// An ID of the job that has replaced this one.
 	ReplacedBy string `json:"replaced_by,omitempty"`
-	// Whether the queue keeps job records. Without them, a request cannot wait, and nothing is known
-	// about a job that has left the broker.
+	// Whether the queue keeps job records. Without them, a request cannot wait, and nothing is
+	// known about a job that has left the broker.
 	Records bool `json:"records"`
 	// Why something is not known.
 	Note string `json:"note,omitempty"`

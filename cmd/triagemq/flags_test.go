@@ -223,6 +223,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"import-from amqp://h":      with(map[string]string{"amqp": "http://h:1", "management": "ftp://h:1", "messages-only": "maybe", "dry-run": "maybe"}),
 		"top":                       with(map[string]string{"limit": "0"}), "doctor": with(nil),
 		"publish q": with(map[string]string{
+			"debounce-for": "0", "debounce-id": "", "idempotency-key": "", "unique-key": "",
 			"amqp": "http://h:1", "null": "maybe", "whole": "maybe", "exchange": anyText, "key": anyText, "content-type": anyText, "expiry": "-1s", "delay": "soon", "header": "none", "priority": "256",
 			"message-id": anyText, "correlation-id": anyText, "type": anyText, "run-in": "soon", "run-at": "2030-01-31T09:00:00",
 		}),

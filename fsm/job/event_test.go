@@ -92,10 +92,10 @@ func TestScanIdentity(t *testing.T) {
 		var id Identity
 		id.Scan(c.properties.Append(nil))
 		if string(id.MessageID) != "m" || string(id.CorrelationID) != "c" {
-			t.Errorf("%s: identity = %q, want the IDs m and c", c.name, id)
+			t.Errorf("%s: identity = %q, want the IDs m and c", c.name, id.IDs())
 		}
 		if string(id.TaskID) != c.wantTask || string(id.Type) != c.wantAs {
-			t.Errorf("%s: identity = %q, want the task %q of type %q", c.name, id, c.wantTask, c.wantAs)
+			t.Errorf("%s: identity = %q of type %q, want the task %q of type %q", c.name, id.IDs(), id.Type, c.wantTask, c.wantAs)
 		}
 	}
 }

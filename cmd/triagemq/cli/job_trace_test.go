@@ -107,9 +107,14 @@ func TestStackTraceAndTraceIDOfAFailedCommand(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const longResult = `( *\| line\n){1000}.*The rest of the text is missing`
-	s.expect("job find long", exit.OK, longResult)
-	s.follow("long", "To see its message", `\nResult\n`+longResult)
+	const longResult = `(.*)The rest of the text is missing`
+	found := s.expect("job find long", exit.OK, longResult+`.*triagemq (job show \S+)`)
+	shown := s.expect(found[2], exit.OK, `\nResult\n`+longResult)
+	for _, result := range []string{found[1], shown[1]} {
+		if lines := strings.Count(result, "| line\n"); lines < 3000 {
+			t.Errorf("the output has only %d lines of the result", lines)
+		}
+	}
 	if list := s.expect("job list --json --limit 1", exit.OK, `.*"result_cut": true.*`)[0]; len(list) > 8000 {
 		t.Errorf("a list of one job has %d bytes", len(list))
 	}

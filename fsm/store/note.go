@@ -39,6 +39,7 @@ func (q *Queue) SetNote(e Entry, note Note, value int64) {
 func (q *Queue) addNote(e Entry, r *entryRecord, note Note, value int64) {
 	if value != 0 {
 		q.store.notes[note].set(e, value)
+		q.store.noted++
 		q.store.digest.Add(noteDigest(q.serial, r, note, value))
 	}
 }
@@ -46,6 +47,7 @@ func (q *Queue) addNote(e Entry, r *entryRecord, note Note, value int64) {
 func (q *Queue) dropNote(e Entry, r *entryRecord, note Note) {
 	if value := q.store.Note(e, note); value != 0 {
 		q.store.notes[note].clear(e)
+		q.store.noted--
 		q.store.digest.Sub(noteDigest(q.serial, r, note, value))
 	}
 }

@@ -303,8 +303,8 @@ func (q *Queue) Remove(e Entry) {
 	if s.HasLinks() {
 		q.dropLink(e, r)
 	}
-	for note := range noteCount {
-		if s.notes[note].allocated > 0 {
+	if s.noted > 0 {
+		for note := range noteCount {
 			q.dropNote(e, r, note)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
-// From feature.LongReports on, a reported error can have a stack trace. One line of it becomes the
+// From feature.LongReports on, a reported error can have a stack trace. Its beginning becomes the
 // reason of the failure. The whole text goes to the job's record, and is also attached to the
 // message, so that operators see it without records. As a header, it could exceed the frame size of
 // the consumers that the dead letter reaches.
@@ -23,17 +23,18 @@ func lastErrorLimit() kernel.SharedLimit {
 	return kernel.SharedLimit{Cluster: 32 << 20, VHost: 16 << 20}
 }
 
-// isLongReport reports whether the text of a report is more than a reason can be.
+// isLongReport reports whether the text of a report is more than a summary can be.
 func isLongReport(level uint32, text string) bool {
 	return level >= feature.LongReports && (len(text) > command.FailureReasonBytesMax || strings.Contains(text, "\n"))
 }
 
-// reason returns the text of a report as the reason of a failure.
+// reason returns the text of a report as the reason of a failure. Cutting a long traceback from
+// Python would lose its exception, so only that is kept.
 func (r *report) reason() string {
-	if r.isLong {
+	if len(r.text) > command.FailureReasonBytesMax && strings.HasPrefix(r.text, pythonTraceback) {
 		return ErrorSummary(r.text)
 	}
-	return r.text
+	return cutToReason(r.text)
 }
 
 // elaborates reports whether the report is the long form of a failure's reason. A client library
@@ -54,16 +55,19 @@ func ErrorSummary(text string) string {
 	if summary == pythonTraceback {
 		summary = cmp.Or(pythonException(text), summary)
 	}
-	summary = cmp.Or(summary, text) // A reject without a reason would drop the job.
-	if len(summary) <= command.FailureReasonBytesMax {
-		return summary
+	return cutToReason(cmp.Or(summary, text))
+}
+
+func cutToReason(text string) string {
+	if len(text) <= command.FailureReasonBytesMax {
+		return text
 	}
 	const ellipsis = "…"
 	end := command.FailureReasonBytesMax - len(ellipsis)
-	for end > 0 && !utf8.RuneStart(summary[end]) {
+	for end > 0 && !utf8.RuneStart(text[end]) {
 		end--
 	}
-	return summary[:end] + ellipsis
+	return text[:end] + ellipsis
 }
 
 // pythonException returns the first line that is not indented in the last of several chained
@@ -80,7 +84,7 @@ func pythonException(text string) string {
 }
 
 // keepLastError is called when a message fails with a text. It attaches the text if that is more
-// than the failure's reason, and otherwise removes the text of an earlier failure.
+// than one short line, and otherwise removes the text of an earlier failure.
 func keepLastError(s *State, gen *generation, e store.Entry, a *attempt) {
 	const class = attachment.LastError
 	detach(s, gen, e, class)

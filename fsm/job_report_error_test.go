@@ -45,6 +45,7 @@ func TestErrorSummary(t *testing.T) {
 }
 
 func TestDeadLetterKeepsItsStackTrace(t *testing.T) {
+	shortTraceback, longTraceback := pythonTraceback+"\n  run()\nKeyError", pythonTraceback+"\n  "+longText[:2000]+"\nKeyError"
 	because := func(reason string) command.Command {
 		return &command.NackBecause{Ref: driverChannel, Tag: 1, Reason: reason}
 	}
@@ -52,13 +53,16 @@ func TestDeadLetterKeepsItsStackTrace(t *testing.T) {
 		report, end       command.Command
 		reason, lastError string
 	}{
-		"reject":         {reportOn(1, stackTrace), nackAll(false), "Error: SMTP down", stackTrace},
-		"by ID":          {failureOf("a", stackTrace), nackAll(false), "Error: SMTP down", stackTrace},
-		"transaction":    {reportOn(1, stackTrace), &command.Tx{Ref: driverChannel, Commands: nackAll(false).Append(nil)}, "Error: SMTP down", stackTrace},
-		"same reason":    {reportOn(1, stackTrace), because("Error: SMTP"), "Error: SMTP", stackTrace},
-		"other reason":   {reportOn(1, stackTrace), because("panic"), "panic", ""},
-		"one short line": {reportOn(1, "boom"), nackAll(false), "boom", ""},
-		"one long line":  {longReportOn(1, longText[:1025]), nackAll(false), longText[:1021] + "…", longText[:1025]},
+		"reject":          {reportOn(1, stackTrace), nackAll(false), stackTrace, stackTrace},
+		"by ID":           {failureOf("a", stackTrace), nackAll(false), stackTrace, stackTrace},
+		"transaction":     {reportOn(1, stackTrace), &command.Tx{Ref: driverChannel, Commands: nackAll(false).Append(nil)}, stackTrace, stackTrace},
+		"same reason":     {reportOn(1, stackTrace), because("Error: SMTP"), "Error: SMTP", stackTrace},
+		"other reason":    {reportOn(1, stackTrace), because("panic"), "panic", ""},
+		"long trace":      {longReportOn(1, "boom\n"+longText[:2000]), nackAll(false), "boom\n" + longText[:1016] + "…", "boom\n" + longText[:2000]},
+		"short traceback": {reportOn(1, shortTraceback), nackAll(false), shortTraceback, shortTraceback},
+		"long traceback":  {longReportOn(1, longTraceback), nackAll(false), "KeyError", longTraceback},
+		"one short line":  {reportOn(1, "boom"), nackAll(false), "boom", ""},
+		"one long line":   {longReportOn(1, longText[:1025]), nackAll(false), longText[:1021] + "…", longText[:1025]},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newJobDriverAt(t, feature.LongReports, nil)
@@ -85,8 +89,8 @@ func TestReportWithSeveralLinesIsTheWholeReasonBeforeLongReports(t *testing.T) {
 func TestOnlyALaterErrorReplacesTheLastOne(t *testing.T) {
 	d := newJobDriverAt(t, feature.LongReports, nil)
 	d.apply(jobFor("q", "a"), getFrom("q"), reportOn(1, stackTrace), nackAll(true))
-	if got := d.messages("q")[0].Failure; got != "Error: SMTP down" {
-		t.Errorf("the failure is %q, want the first line", got)
+	if got := d.messages("q")[0].Failure; got != stackTrace {
+		t.Errorf("the failure is %q, want the reported text", got)
 	}
 	snooze := &command.ExtendedReport{Report: *reportOn(2, "busy"), ReportOptions: snoozeFor(0)}
 	d.apply(getFrom("q"), snooze, nackAll(true))
@@ -112,7 +116,7 @@ func TestRedriveKeepsTheStackTrace(t *testing.T) {
 		d.reportOnLease(d.handle("a"), stackTrace, OK)
 		d.advance(30_000)
 		d.receive(1, "")
-		d.wantFailureReason("dlq", "Error: SMTP down")
+		d.wantFailureReason("dlq", stackTrace)
 		d.wantLastError("dlq", stackTrace)
 	}
 }

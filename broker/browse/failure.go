@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
@@ -24,10 +25,11 @@ const (
 // maskPassesMax bounds the work of groupText. A second pass almost never changes anything.
 const maskPassesMax = 4
 
-// groupText returns an error message as its group shows it: on one line, and with placeholders for
-// numbers, IDs, URLs, hosts and email addresses. The result is its own group text, so it can be
-// used as a filter.
+// groupText returns an error message as its group shows it: without its stack trace, and with
+// placeholders for numbers, IDs, URLs, hosts and email addresses. The result is its own group text,
+// so it can be used as a filter.
 func groupText(failure string) string {
+	failure = fsm.ErrorSummary(failure)
 	for range maskPassesMax {
 		masked := maskDetails(strings.ToValidUTF8(failure, "\uFFFD"))
 		if len(masked) > command.FailureReasonBytesMax {

@@ -36,7 +36,7 @@ func SplitError(text string) (summary, stackTrace string) {
 // even without job records. It returns "" if the error has no more than its summary.
 func LastErrorOf(m *fsm.MessageView) (text string, isCut bool) {
 	text = m.LastError()
-	if text == "" || fsm.ErrorSummary(text) != browse.FailureOf(m) {
+	if text == "" || fsm.ErrorSummary(text) != fsm.ErrorSummary(browse.FailureOf(m)) {
 		return "", false // A later attempt may have failed without a report.
 	}
 	return text, len(text) > command.LongReportBytesMax-utf8.UTFMax && strings.HasSuffix(text, ellipsis)

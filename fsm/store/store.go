@@ -17,7 +17,7 @@ type Store struct {
 	receipts receiptStore
 	links    column[Link]
 	notes    [noteCount]column[int64]
-	noted    int // the number of all notes
+	noted    int       // the number of all notes
 	sharing  int       // messages that share the body of another (not observable)
 	departed departed  // not observable
 	pages    *pagePool // not observable

@@ -36,7 +36,8 @@ var groupTexts = map[string]string{
 	"no customer cus_9s6XKzkNRiz8i3 in commit abcdef1234":       "no customer cus_# in commit #",
 	"java.lang.NullPointerException in main.go:17, Base64Error": "java.lang.NullPointerException in main.go:#, Base#Error",
 	"lookup failed: user.email is häßlich":                      "",
-	" panic:\n\tgoroutine 7\n":                                  "panic: goroutine #",
+	" panic:\t\tgoroutine 7\n":                                  "panic: goroutine #",
+	"\npanic: 7\n\tmain.go:12\n":                                "panic: #",
 	"bad \xff byte":                                             "bad \uFFFD byte",
 }
 

@@ -42,13 +42,15 @@ func LastErrorOf(m *fsm.MessageView) (text string, isCut bool) {
 	return text, len(text) > command.LongReportBytesMax-utf8.UTFMax && strings.HasSuffix(text, ellipsis)
 }
 
-// addStackTrace replaces the summary of a queued job's last error with the whole text.
+// addStackTrace replaces the beginning of a queued job's last error with the whole text.
 func (j *Job) addStackTrace(m *fsm.MessageView) {
 	text, isCut := LastErrorOf(m)
 	if text == "" {
 		return
 	}
-	if last := len(j.remembered) - 1; last >= 0 && j.remembered[last].Text == j.Error {
+	last := len(j.remembered) - 1
+	// The replica remembers only the beginning of a failure's reason.
+	if last >= 0 && strings.HasPrefix(j.Error, strings.TrimSuffix(j.remembered[last].Text, ellipsis)) {
 		j.remembered[last].Text, j.remembered[last].TextCut = text, isCut
 	}
 	j.Error, j.ErrorCut = text, isCut // Job.finish splits it.

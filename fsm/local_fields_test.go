@@ -358,7 +358,7 @@ func fieldSeeds(t *testing.T) (list []uint64) {
 	if !seeds.All(t) {
 		// These fill the rarest fields, so the search ends much sooner. If a change to the
 		// generator makes it slow again, list the last seeds that the test logs with -v.
-		list = []uint64{19, 48, 64, 94, 112, 115, 121, 128, 130, 144, 208, 217, 228, 274}
+		list = []uint64{19, 48, 64, 94, 112, 115, 121, 128, 130, 144, 208, 228, 274, 806, 555, 258, 222, 209, 198, 196, 141, 93, 86, 76, 71, 68}
 	}
 	for seed := range uint64(1000) {
 		list = append(list, seed)

@@ -204,7 +204,7 @@ func (f *Finder) awaitEnd(ctx context.Context, q *query, last Status, since uint
 			case failure != nil && failure.Code == StatusNoJob, isEarlierJob:
 				return f.vanished(ctx, q, &seen, last, since), nil
 			case failure != nil && failure.Code == StatusUnavailable && !isLast && !isCutOff:
-				// The node is electing a leader or loading a snapshot. The next recheck tries again.
+				// The node has no leader or is loading a snapshot. The next recheck tries again.
 			case err != nil || isLast || status.Finished || !status.Records:
 				return status, err
 			}

@@ -89,7 +89,7 @@ func (s *State) validateQueueSend(ses *session, c *command.Send, plan *sendPlan)
 	}
 	q := ses.vhost.queues[c.Name]
 	switch {
-	case !(target{queue: q}).durable():
+	case !takesSend(q, s.env.Level, c.Version):
 		return noQueue(c.Name, ses.vhost)
 	case c.Version != 0 && c.Version != q.version():
 		return refuse(Conflict, "%s has changed", queueLabel(c.Name, ses.vhost))
@@ -98,6 +98,15 @@ func (s *State) validateQueueSend(ses *session, c *command.Send, plan *sendPlan)
 	}
 	plan.queues = slices.Repeat([][]*queue{{q}}, len(c.Entries))
 	return nil
+}
+
+// takesSend reports whether a Send can reach a queue, which may be nil. SQS, whose Sends have a
+// version, sees only durable queues.
+func takesSend(q *queue, level uint32, version uint64) bool {
+	if q == nil || q.stream != nil {
+		return false
+	}
+	return q.durable || version == 0 && level >= feature.SendsToAnyQueue
 }
 
 // checkSendAccess checks the permission to send to a queue. Write access to the default exchange

@@ -5,6 +5,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 func TestDelayOfASendIsBounded(t *testing.T) {
@@ -27,5 +28,22 @@ func TestSendNeedsWriteAccessToItsQueueOrTheDefaultExchange(t *testing.T) {
 		d.declare("q", nil)
 		d.switchUser("ann", write, ".*")
 		d.expectCode(sendOf("q", "job"), want, "")
+	}
+}
+
+func TestSendToAQueueThatIsNotDurable(t *testing.T) {
+	for _, c := range []struct {
+		level   uint32
+		version uint64
+		want    Code
+	}{{feature.Level6, 0, NotFound}, {feature.SendsToAnyQueue, 0, OK}, {feature.SendsToAnyQueue, 1, NotFound}} {
+		d := newReplicatedDriver(t, c.level)
+		d.apply(&command.DeclareQueue{Ref: driverChannel, Name: "q"})
+		send := sendWithDelay(jobFor("q", "a"), 0)
+		send.Version = c.version
+		d.expectCode(send, c.want, "")
+		if isStored := d.bodies("q") == "a"; isStored != (c.want == OK) {
+			t.Errorf("at level %d with version %d, the queue has %q", c.level, c.version, d.bodies("q"))
+		}
 	}
 }

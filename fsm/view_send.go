@@ -11,8 +11,8 @@ import (
 type SendTarget struct {
 	// Permitted is set if the user may send to a queue of this name. Otherwise, the other fields
 	// are zero, so that they reveal nothing.
-	Permitted               bool
-	Exists, Durable, Stream bool
+	Permitted                 bool
+	Exists, Reachable, Stream bool
 
 	PriorityMax  uint8
 	KeyFrom      arguments.KeySource
@@ -33,7 +33,7 @@ func (s *State) SendTarget(who Principal, name string) SendTarget {
 		return SendTarget{Permitted: true}
 	}
 	return SendTarget{
-		Permitted: true, Exists: true, Durable: q.durable, Stream: q.stream != nil,
+		Permitted: true, Exists: true, Reachable: takesSend(q, s.env.Level, 0), Stream: q.stream != nil,
 		PriorityMax: q.args.ClampPriority(math.MaxUint8), KeyFrom: q.args.Scheduling.KeyFrom, Ordered: q.isOrdered(),
 		Deduplicates: q.args.Deduplication.On, DebounceMillis: q.args.Debounce.QuietMillis,
 	}

@@ -6,6 +6,9 @@ const (
 	// debounce period.
 	JobKeys = Level7
 
+	// SendsToAnyQueue lets a Send without a version reach a queue that is not durable.
+	SendsToAnyQueue = Level7
+
 	// Checkpoints lets a progress report store a checkpoint for the later attempts of its job.
 	Checkpoints = Level7
 

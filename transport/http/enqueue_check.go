@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // This file refuses a job that cannot reach its queue, or that has an option without an effect
@@ -62,7 +63,7 @@ func (s *enqueueSettings) check(j *newJob) error {
 }
 
 func (s *enqueueSettings) checkQueue(name string, q *fsm.SendTarget) error {
-	if q.Durable && !q.Stream && !s.locked {
+	if q.Reachable && !s.locked {
 		return nil
 	}
 	label := fmt.Sprintf("queue '%s' in vhost '%s'", name, s.who.VHost)
@@ -77,7 +78,8 @@ func (s *enqueueSettings) checkQueue(name string, q *fsm.SendTarget) error {
 	case q.Stream:
 		return badRequest(label + " is a stream, which holds events and not jobs")
 	}
-	return badRequest(label + " is not durable, and this route stores jobs only in durable queues")
+	reason := feature.NotYet("a job for "+label+", which is not durable,", feature.SendsToAnyQueue, s.level)
+	return &broker.Refusal{Code: fsm.NotYet, Text: reason}
 }
 
 const codeQueueNotFound = "queue_not_found"

@@ -173,7 +173,7 @@ func TestEnqueueRefusesInvalidJobs(t *testing.T) {
 		{"POST", enqueuePath + "?queue=q", jobText("q", ""), 400, "unknown parameter"},
 		enqueueStep("typo", "", 404, `{"error":"queue_not_found","reason":"no queue 'typo' in vhost '/'"}`),
 		enqueueStep("events", "", 400, "is a stream"),
-		enqueueStep("transient", "", 400, "is not durable"),
+		enqueueStep("transient", "", 201, "stored"),
 		enqueueStep("", "", 400, `\"queue\" must not be empty`),
 		enqueueStep("q", `"args":{"s":"`+strings.Repeat("x", 93)+`"}`, 413, "has 101 bytes, but the limit is 100"),
 		enqueueStep("routed", `"key":"k"`, 400, "key-from=header:NAME"),

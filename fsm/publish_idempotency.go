@@ -13,7 +13,7 @@ import (
 // address of its publish, so a user cannot suppress the jobs of a queue that they may not write to.
 //
 // Unlike the window of a deduplicating queue, this one forgets its oldest keys when it is crowded.
-// A library sends a key with every job, so it would otherwise be refused for most of a day.
+// An application that sends a key with every job would otherwise be refused for most of a day.
 
 const (
 	// idempotencyMillis is how long a key is kept if the window has room.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -373,9 +374,13 @@ func (cc *consumeChannel) sendSettlement(settlement wire.Method, messages ...enc
 	return nil
 }
 
-// settlementFrames returns the frames of a handler's messages, followed by its ack or nack.
+// settlementFrames returns the frames of a handler's messages, followed by its ack or nack. If a
+// message has a unique key, the ack comes first, because the job itself may hold that key.
 func settlementFrames(settlement wire.Method, messages []encodedMessage) link.Frames {
 	return func(dst []byte, channel uint16, frameMax uint32) []byte {
+		if slices.ContainsFunc(messages, hasUniqueKey) {
+			return appendPublishes(wire.AppendMethod(dst, channel, settlement), channel, frameMax, messages)
+		}
 		return wire.AppendMethod(appendPublishes(dst, channel, frameMax, messages), channel, settlement)
 	}
 }

@@ -76,8 +76,7 @@ type Delivery struct {
 // would treat the copy as a duplicate, and confirm it without enqueuing it, or would apply the
 // wrong delay.
 //
-// If plainHeaders is set, the headers for attempts and checkpoints belong to the publisher, so they
-// are not removed.
+// If plainHeaders is set, the attempt headers belong to the publisher, so they are not removed.
 func newDelivery(codec Codec, x link.Content, plainHeaders bool) *Delivery {
 	d := &Delivery{codec: codec}
 	d.Message, d.decodeErr = readMessage(x.Exchange, x.Key, x.Properties, x.Body)
@@ -88,8 +87,8 @@ func newDelivery(codec Codec, x link.Content, plainHeaders bool) *Delivery {
 	d.Attempt = d.Failures + 1
 	if !plainHeaders {
 		d.takeAttemptHeaders()
-		d.takeCheckpoint()
 	}
+	d.takeCheckpoint()
 	for _, header := range []string{headerDeduplication, headerFailures, headerAcquired, headerDelay} {
 		delete(d.Headers, header)
 	}

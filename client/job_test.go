@@ -178,3 +178,16 @@ func TestJobKeysNeedTheCapability(t *testing.T) {
 	_, err := job.EnqueueWith(t.Context(), connect(t, b), numberArgs{}, client.JobOptions{UniqueKey: "k"})
 	expectErrorText(t, err, "job-headers=false")
 }
+
+func TestUniqueJobEnqueuesItsSuccessor(t *testing.T) {
+	c := connect(t, clienttest.Start(t))
+	_, next := holdJobs(t, c, client.ConsumerConfig{Queue: "q", Transactional: true})
+	job := next()
+	for _, id := range []string{"first", "second"} {
+		expectError(t, job.Publish(t.Context(), client.Message{Key: "q", ID: id, UniqueKey: "poll"}), nil)
+		job.outcome <- nil
+		if job = next(); job.ID != id {
+			t.Fatalf("the next job is %q, want %q", job.ID, id)
+		}
+	}
+}

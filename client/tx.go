@@ -41,6 +41,12 @@ func (e *encodedMessage) size() int {
 	return overhead + len(e.message.Exchange) + len(e.message.Key) + len(e.properties) + len(e.message.Body)
 }
 
+func hasUniqueKey(e encodedMessage) bool {
+	found, _ := content.Scan(e.properties) // This client has encoded them.
+	_, has := content.Find(found.Headers, content.HeaderUniqueKey)
+	return has
+}
+
 // Publish adds messages to the transaction. They are sent when the transaction commits.
 func (tx *Tx) Publish(ctx context.Context, messages ...Message) error {
 	for _, m := range messages {

@@ -54,6 +54,7 @@ func (s *State) postpone(gen *generation, e store.Entry, why postponement) {
 	if gen.ids != nil {
 		s.uncountID(gen, e) // A retry that has the same ID must not count as a duplicate.
 	}
+	s.unique.Forget(s.store.Info(e).ID) // The job will not run here.
 	delay := s.nextDelay(0)
 	delay.Postponed = uint8(why)
 	gen.messages.Postpone(e, delay)

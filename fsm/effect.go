@@ -116,7 +116,7 @@ type Effect struct {
 	Lease   Lease
 	Outcome LeaseOutcome
 	Receipt Receipt
-	// Duplicate is set for Sent. For a DuplicateJob, Text is the original's ID if that is known.
+	// Duplicate is set for Sent. Text is then the ID of the job that holds the unique key, if any.
 	Duplicate DuplicateKind
 	Start     StreamStart
 	Group     *GroupReply // for the reply to a request about a consumer group

@@ -30,6 +30,7 @@ const (
 	NoDuplicate  DuplicateKind = iota
 	RepeatedKey                // an earlier request had its idempotency key
 	DuplicateJob               // its queue knows its unique key or its deduplication ID
+	CanceledJob                // its batch has been canceled
 )
 
 // jobKeys holds the values of the headers. The slices alias the log entry.

@@ -111,8 +111,17 @@ func TestUniqueKey(t *testing.T) {
 		"is held by a retry":         {a, retry, b, has("a waits")},
 		"ends with an ack":           {a, workStep("q"), b, has("b")},
 		"ends with a rejection":      {a, rejectStep("q"), b, has("b")},
-		"ends with a purge":          {a, applyStep(purging("q"), uniqueJob("b", "7")), a, has("b")},
-		"ends with a cancellation":   {a, cancel(command.CancelRemoved), b, has("b")},
+		"ends when its dead letter is postponed": {
+			policyStep("q", "message-ttl", int32(500), "dead-letter-exchange", "", "dead-letter-routing-key", "log"), declareStep("log", streamTable()), a,
+			func(d *batchDriver) { d.setResources(command.Resources{DiskAlarm: true}) }, waitStep(500), b, has("a waits, b"),
+		},
+		"ends when its inner batch is canceled": {
+			applyStep(batchMember("done", "first"), uniqueJob("a", "7", content.HeaderBatch, "inner")),
+			func(d *batchDriver) { d.markCanceled("b") }, applyStep(batchMember("done", "inner end", content.HeaderAfterBatch, "inner")),
+			b, applyStep(getFrom("q")), has("b"),
+		},
+		"ends with a purge":        {a, applyStep(purging("q"), uniqueJob("b", "7")), a, has("b")},
+		"ends with a cancellation": {a, cancel(command.CancelRemoved), b, has("b")},
 		"ends when a running job is canceled": {
 			a, applyStep(getFrom("q")), cancel(command.CancelMarked), b, has("a, b"), applyStep(ackAll()), a, has("b"),
 		},
@@ -218,6 +227,9 @@ func TestSendNamesTheOriginalOfADuplicate(t *testing.T) {
 	}
 	got := []string{send(keyedJob("a", "7"), 1), send(keyedJob("b", "7"), 2), send(uniqueJob("c", "7"), 3), send(uniqueJob("d", "7"), 4)}
 	want := []string{"0 1 ", fmt.Sprint(RepeatedKey, " 1 "), "0 3 ", fmt.Sprint(DuplicateJob, " 4 c")}
+	both := func(id, key string) *command.Publish { return uniqueJob(id, key, content.HeaderIdempotencyKey, id) }
+	got = append(got, send(both("e", "7"), 5), send(both("e", "7"), 6), send(both("f", "8"), 7), send(both("f", "8"), 8))
+	want = append(want, fmt.Sprint(DuplicateJob, " 5 c"), fmt.Sprint(RepeatedKey, " 5 c"), "0 7 ", fmt.Sprint(RepeatedKey, " 7 "))
 	if fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("the answers are %q, want %q", got, want)
 	}

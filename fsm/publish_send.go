@@ -214,10 +214,12 @@ func (s *State) sendEntry(plan *sendPlan, entry *command.SendEntry, queues [][]*
 	p, q := &one.plan, queues[0][0]
 	if p.isRepeated {
 		dropRepeated(s, p)
-		return sendResult{Receipt: s.receiptOf(q.vhost.requests, p.requestID, p.receipt), duplicate: RepeatedKey}, nil
+		return repeatedResult(s, q, p), nil
 	}
 	s.enqueuePublish(plan.channel, &one.Publish, &one.found, p)
 	switch {
+	case p.isCanceled:
+		return sendResult{Receipt: p.receipt, duplicate: CanceledJob}, nil
 	case len(p.heldIn) > 0:
 		holder, _ := holderOf(s, q, p.unique)
 		return sendResult{Receipt: p.receipt, duplicate: DuplicateJob, originalID: holder.JobID}, nil
@@ -226,6 +228,19 @@ func (s *State) sendEntry(plan *sendPlan, entry *command.SendEntry, queues [][]*
 		return sendResult{Receipt: original, duplicate: DuplicateJob}, nil
 	}
 	return sendResult{Receipt: p.receipt}, nil
+}
+
+// repeatedResult returns the answer that the first request with the same idempotency key has had.
+func repeatedResult(s *State, q *queue, p *publishPlan) sendResult {
+	result := sendResult{Receipt: s.receiptOf(q.vhost.requests, p.requestID, p.receipt), duplicate: RepeatedKey}
+	if p.unique == nil {
+		return result
+	}
+	// A job that held the unique key before the first request has made that request a duplicate.
+	if holder, isHeld := holderOf(s, q, p.unique); isHeld && holder.ID.Less(result.Sequence) {
+		result.originalID = holder.JobID
+	}
+	return result
 }
 
 func (s *State) sendToTopic(plan *sendPlan, entry *command.SendEntry, queues [][]*queue) (Receipt, *refusal) {

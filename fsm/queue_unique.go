@@ -62,10 +62,13 @@ func newUniqueKey(key, properties []byte) *uniqueKey {
 	return &uniqueKey{hash: hashID(key), jobID: string(jobIDOf(properties))}
 }
 
-// holderOf returns the job that holds a key in a queue. The jobs of a purge hold none, although
-// they are removed only later.
+// holderOf returns the job that holds a key in a queue. The jobs of a purge and of a canceled
+// inner batch hold none, although they are removed only later.
 func holderOf(s *State, q *queue, key *uniqueKey) (holder jobkey.Job, isHeld bool) {
 	holder, ok := s.unique.Get(jobkey.Key{Queue: q.serial, Hash: key.hash})
+	if b := s.batches.WithSerial(holder.Batch); b != nil && holder.ID.Index <= b.QueuedUpToIndex {
+		return holder, false
+	}
 	return holder, ok && holder.Generation == q.newest().serial
 }
 

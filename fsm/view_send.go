@@ -18,6 +18,8 @@ type SendTarget struct {
 	KeyFrom      arguments.KeySource
 	Ordered      bool
 	Deduplicates bool
+	// RefusesBySize is set if a limit can refuse a large job and then accept a smaller one.
+	RefusesBySize bool
 	// DebounceMillis is the quiet period of the policy debounce, or 0.
 	DebounceMillis int64
 }
@@ -36,5 +38,6 @@ func (s *State) SendTarget(who Principal, name string) SendTarget {
 		Permitted: true, Exists: true, Reachable: takesSend(q, s.env.Level, 0), Stream: q.stream != nil,
 		PriorityMax: q.args.ClampPriority(math.MaxUint8), KeyFrom: q.args.Scheduling.KeyFrom, Ordered: q.isOrdered(),
 		Deduplicates: q.args.Deduplication.On, DebounceMillis: q.args.Debounce.QuietMillis,
+		RefusesBySize: p.vhost.quotas.Bytes >= 0 || q.args.MaxLengthBytes >= 0 && q.args.Overflow != arguments.DropHead,
 	}
 }

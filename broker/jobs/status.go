@@ -321,6 +321,8 @@ func (status *Status) fill(j *Job) {
 		status.Note = noteUnrecordedEnd
 	case j.State == Dead && j.Queue != status.Queue:
 		status.WentTo = j.Queue
+	case j.State == Duplicate && j.Reason == job.ReasonCanceled:
+		status.State = Canceled
 	case j.State == Replaced:
 		status.ReplacedBy = j.End.Text
 	case j.State == Moved, j.State == DeadLettered:

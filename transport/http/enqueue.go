@@ -122,7 +122,7 @@ func (r *request) encodeJobs(jobs []newJob, settings *enqueueSettings) error {
 
 func (j *newJob) encode(settings *enqueueSettings, trace traceContext) error {
 	q, p := settings.queues[j.queue], &j.properties
-	j.isOrdered = q.Ordered
+	j.isOrdered, j.isSentAlone = q.Ordered, q.Ordered && q.RefusesBySize
 	if j.key != "" {
 		if err := j.setHeader("key", q.KeyFrom.Header, j.key); err != nil {
 			return err

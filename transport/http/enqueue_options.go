@@ -69,6 +69,8 @@ type newJob struct {
 	// enqueueHandlers.plan sets the following fields.
 	entry     command.SendEntry
 	isOrdered bool
+	// isSentAlone is set if a later job of the same Send could be stored although this one is not.
+	isSentAlone bool
 	// batch and afterBatch are empty unless the broker acts on their headers.
 	batch, afterBatch string
 

@@ -17,9 +17,10 @@ import (
 // jobOutcome is what became of one job.
 type jobOutcome struct {
 	err         *apiError // nil if the job is stored or a duplicate
-	isDuplicate bool
-	originalID  string // of the job that a duplicate repeats, if that is known
-	wasSent     bool   // The job counts toward the publish rate.
+	isDuplicate bool      // also set if isCanceled is
+	isCanceled  bool      // its batch has been canceled
+	originalID  string    // of the job that a duplicate repeats, if that is known
+	wasSent     bool      // The job counts toward the publish rate.
 }
 
 const (
@@ -37,6 +38,7 @@ func (j *newJob) outcomeOf(sent *fsm.Effect) jobOutcome {
 		return jobOutcome{wasSent: true, err: sendError(&broker.Refusal{Code: sent.Code, Text: sent.Text})}
 	}
 	outcome := jobOutcome{wasSent: true, isDuplicate: sent.Duplicate != fsm.NoDuplicate, originalID: sent.Text}
+	outcome.isCanceled = sent.Duplicate == fsm.CanceledJob
 	switch original := job.UUID(sent.Receipt.MessageID); {
 	case original == j.entry.MessageID: // The job is new or the same, or the receipt says nothing.
 	case !original.IsFingerprint():
@@ -144,6 +146,8 @@ func (j *newJob) result() schema.EnqueuedJob {
 		if o.err.code == codeOutcomeUnknown {
 			result.Outcome = schema.JobOutcomeUnknown
 		}
+	case o.isCanceled:
+		result.Outcome = schema.JobCanceled
 	case o.isDuplicate:
 		result.Outcome = schema.JobDuplicate
 		if o.originalID != "" {

@@ -132,7 +132,7 @@ func firstSend(jobs []*newJob) *command.Send {
 	c, sizeBytes := &command.Send{Name: jobs[0].queue}, 0
 	for _, j := range jobs[:min(len(jobs), command.SendEntriesMax)] {
 		sizeBytes += len(j.entry.Copies[0].Properties) + len(j.args)
-		if sizeBytes > sendBytesMax && len(c.Entries) > 0 {
+		if (sizeBytes > sendBytesMax || j.isSentAlone) && len(c.Entries) > 0 {
 			break
 		}
 		c.Entries = append(c.Entries, j.entry)

@@ -519,3 +519,22 @@ func TestApplicationsKeepTheirConnections(t *testing.T) {
 		c.want(201, "stored")
 	}
 }
+
+func TestSmallJobDoesNotOvertakeALargeOneInAnOrderedQueue(t *testing.T) {
+	s, _ := startNode(t)
+	s.declareQueue(t, "q", `"x-max-length-bytes":20,"x-overflow":"reject-publish","x-key-from":"header:k","x-key-ordered":true`)
+	small, large := jobText("q", ""), jobText("q", `"args":{"s":"`+strings.Repeat("x", 20)+`"}`)
+	expectOutcomes(t, s.call("POST", enqueuePath, arrayOf(small, large, small)), 429, "stored", "not_stored queue_full", "not_stored skipped")
+}
+
+func TestMemberOfACanceledBatchIsReportedAsCanceled(t *testing.T) {
+	s, _ := startNode(t)
+	s.declareQueue(t, "q", "")
+	s.runSteps(t, []step{
+		{"PUT", "job-records/%2F", `{"keep_millis":86400000}`, 204, ""},
+		enqueueStep("q", `"batch":"b"`, 201, ""),
+		{"POST", "batches/%2F/b/cancel", `{}`, 200, ""},
+		enqueueStep("q", `"batch":"b","id":"late"`, 200, `{"id":"late","outcome":"canceled"}`),
+		{"GET", statusPath + "q&id=late", "", 200, `"state":"canceled","finished":true`},
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/triagemq/triagemq/broker/jobs"
 	"github.com/triagemq/triagemq/transport/httpport"
@@ -65,8 +66,12 @@ func startWaiting(t *testing.T) (s *Server, request string) {
 }
 
 // awaitWaiters spins until a number of requests are in waitPool.
-func (s *Server) awaitWaiters(count int) {
-	for len(s.pools[waitPool].slots) < count {
+func (s *Server) awaitWaiters(t *testing.T, count int) {
+	t.Helper()
+	for began := time.Now(); len(s.pools[waitPool].slots) < count; {
+		if time.Since(began) > time.Minute {
+			t.Fatalf("%d requests are waiting, want %d", len(s.pools[waitPool].slots), count)
+		}
 		runtime.Gosched()
 	}
 }
@@ -77,7 +82,7 @@ func TestManyRequestsWaitForAJob(t *testing.T) {
 	clients := make([]rawClient, 1100) // more than the connections of the management API
 	for i := range clients {
 		clients[i] = dial(request)
-		s.awaitWaiters(i + 1)
+		s.awaitWaiters(t, i+1)
 	}
 	dial(requestHead("GET", "/api/overview", asGuest, 0)).want(200, "")
 	dial(requestHead("GET", apiPrefix+statusPath+"q&id=a", asGuest, 0)).want(200, `"state":"ready"`)
@@ -92,7 +97,7 @@ func TestWaitingRequestsEndAtShutdown(t *testing.T) {
 	s.changeLimits(func(l *httpport.Limits) { l.TrustedMax = 1 })
 	dial := startListener(t, s)
 	waiting := dial(request)
-	s.awaitWaiters(1)
+	s.awaitWaiters(t, 1)
 	dial(request).want(503, "too many connections from applications")
 	dial(requestHead("GET", apiPrefix+statusPath+"q&id=a", asGuest, 0)).want(200, `"state":"ready"`)
 	if err := s.Close(context.Background()); err != nil {

@@ -59,7 +59,7 @@ func referenceTables(t *testing.T) string {
 }
 
 // codeInUsage matches the flags, variables, paths and identifiers in a usage text.
-var codeInUsage = regexp.MustCompile(`--[a-z-]+|\w+_\w+|/debug/pprof/|host:port|\[\[oauth]]|oauth:|triagemq login|s3://[A-Z/]+`)
+var codeInUsage = regexp.MustCompile(`--[a-z-]+|\{trace_id}|\w+_\w+|/debug/pprof/|host:port|\[\[oauth]]|oauth:|triagemq login|s3://[A-Z/]+`)
 
 // referenceRow returns the table row for one flag.
 func referenceRow(f *flag.Flag) string {

@@ -62,7 +62,8 @@ type NewJob struct {
 type EnqueuedJob struct {
 	// The job's ID. For a duplicate, it is the ID of the original if the broker knows that.
 	ID string `json:"id"`
-	// `stored` or `duplicate`. In an error, it can also be `not_stored` or `unknown`.
+	// `stored`, `duplicate`, or `canceled` if the job's batch has been canceled. In an error, it
+	// can also be `not_stored` or `unknown`.
 	Outcome string `json:"outcome"`
 	// The code of the job's error. `skipped` means that the job was held back because another one
 	// failed.
@@ -75,6 +76,7 @@ type EnqueuedJob struct {
 const (
 	JobStored         = "stored"
 	JobDuplicate      = "duplicate"
+	JobCanceled       = "canceled"
 	JobNotStored      = "not_stored"
 	JobOutcomeUnknown = "unknown"
 )

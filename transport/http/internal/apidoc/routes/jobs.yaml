@@ -24,7 +24,7 @@ operations:
       503: The job was not stored, unless the error is `outcome_unknown`.
     description: >-
       Stores a job, or an array of up to 1,000 jobs. It needs the write permission on each queue or
-      on `amq.default`. The status is 200 if every job is a duplicate. If an array fails in part,
+      on `amq.default`. The status is 200 if no job is new. If an array fails in part,
       the error has the field `jobs`. The request's `traceparent`, `tracestate` and `baggage` become
       headers of its jobs. See docs/jobs/enqueue.md.
 

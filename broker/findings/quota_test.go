@@ -38,7 +38,7 @@ func TestMetadataQuotaFindingSaysWhatTakesTheRoom(t *testing.T) {
 			"quota_reached warning virtual host v has reached its quota max-metadata-bytes (8 MiB of 8 MiB); its bindings take 8 MiB",
 			"new queues, bindings and other objects are refused", "delete the bindings",
 		},
-		"deduplication_ids": {"its deduplication IDs take 8 MiB", "use a shorter deduplication window", "with deduplication IDs <nil>"},
+		"deduplication_ids": {"its deduplication IDs take 8 MiB", "use a shorter deduplication window", "with deduplication IDs or idempotency keys <nil>"},
 	} {
 		use := broker.QuotaUse{Name: command.QuotaMetadataBytes, Used: 8 << 20, Limit: 8 << 20, State: broker.QuotaReached}
 		r := &round{now: testTime}

@@ -166,7 +166,7 @@ func batchJSON(b *fsm.BatchView) schema.Batch {
 func failedMemberJSON(m *fsm.MessageView) schema.FailedMember {
 	identity := m.Identity()
 	member := schema.FailedMember{
-		Queue: m.Queue, MessageID: m.ID.Text(), Type: string(identity.Type), Error: browse.FailureOf(m),
+		Queue: m.Queue, MessageID: m.ID.Text(), Type: string(identity.Type), Error: fsm.ErrorSummary(browse.FailureOf(m)),
 		ID: cmp.Or(string(identity.MessageID), string(identity.TaskID), string(identity.CorrelationID), string(identity.SQSID)),
 	}
 	if m.IsReplayable() { // An operator can also move a member to the dead-letter queue.

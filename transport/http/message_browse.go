@@ -412,7 +412,7 @@ func browsedMessage(m *fsm.MessageView, nowMillis int64, truncate int) object {
 	body, properties := newPayload(m.Body, truncate, false).clone(), slices.Clone(m.Properties)
 	o := object{
 		{"id", m.ID.Text()}, {"state", string(browse.StateOf(m))}, {"age", ageOrNil(nowMillis, m.SinceMillis)}, {"priority", int(m.Priority)}, {"redelivered", m.Redelivered},
-		{"deliveries", int(m.Acquired)}, {"failures", int(m.Failures)}, {"failure", browse.FailureOf(m)}, {"exchange", string(m.Exchange)}, {"routing_key", string(m.RoutingKey)},
+		{"deliveries", int(m.Acquired)}, {"failures", int(m.Failures)}, {"failure", fsm.ErrorSummary(browse.FailureOf(m))}, {"exchange", string(m.Exchange)}, {"routing_key", string(m.RoutingKey)},
 		{"properties", lazyValue(func() any { return propertiesJSON(properties, 0) })},
 		{"payload_bytes", size}, {"payload", body}, {"payload_encoding", body.encoding()},
 	}

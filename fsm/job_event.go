@@ -50,9 +50,12 @@ func (end *settlement) attempt(ch *channel, r *report) attempt {
 }
 
 func (a *attempt) addReport(r *report) {
-	if r == nil {
-		return
+	if r != nil {
+		a.takeText(r) // a separate function, so that the check is inlined
 	}
+}
+
+func (a *attempt) takeText(r *report) {
 	a.report, a.failed = r, a.failed || r.failed
 	if a.text == "" || r.elaborates(a.text) {
 		a.text = r.text

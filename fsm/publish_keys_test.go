@@ -344,3 +344,34 @@ func TestKeysInARecovery(t *testing.T) {
 		})
 	}
 }
+
+func TestPurgedJobHoldsNoKeyWhileItAwaitsItsRemoval(t *testing.T) {
+	d := newKeysDriver(t)
+	d.apply(uniqueJob("a", "7"))
+	d.state.limits.bulkBudget = 0
+	d.apply(purging("q"), uniqueJob("b", "7"))
+	d.state.limits.bulkBudget = 100
+	d.advance(0)
+	d.apply(uniqueJob("c", "7"))
+	d.wantQueue("q", "b")
+}
+
+func TestTransactionWithMoreKeysThanTheWindowIsRefused(t *testing.T) {
+	d := newKeysDriver(t)
+	d.state.limits.requests = 1
+	for range 2 { // The window does not exist at first, and then has one old key.
+		tx := txOf(keyedJob("x", "x"), keyedJob("y", "y"), keyedJob("z", "z"))
+		d.expectCode(&command.TryTx{Ref: driverChannel, Commands: tx}, PreconditionFailed, "too many idempotency keys")
+		d.apply(keyedJob("a", "a"))
+		d.advance(idempotencyMillisMin)
+	}
+	d.wantQueue("q", "a")
+}
+
+func TestRecoveryRefusesNoJobForLackOfRoomForKeys(t *testing.T) {
+	d := newKeysDriver(t)
+	d.state.limits.requests, d.state.limits.uniqueJobs = 0, 0
+	d.state.Diverge()
+	d.apply(keyedJob("a", "7"), uniqueJob("b", "7"))
+	d.wantQueue("q", "a, b")
+}

@@ -11,14 +11,14 @@ import (
 
 func TestStandardErrorExplainsAFailure(t *testing.T) {
 	failure := errors.New("exit status 1")
-	flood := strings.Repeat("é\n", webhook.StackTraceBytesMax) + "last" // The tail starts inside an é.
+	oversized := strings.Repeat("é\n", webhook.StackTraceBytesMax) + "last" // The tail starts inside an é.
 	long := strings.Repeat("x", 501)
 	for _, c := range []struct{ name, stderr, wantError, wantTrace string }{
 		{"nothing", " \n", "exit status 1", ""},
 		{"one line", "\n boom\n", "boom (exit status 1)", ""},
 		{"two lines", "  at main\nboom\n\n", "boom (exit status 1)", "  at main\nboom"},
 		{"a long line", long, long[1:] + " (exit status 1)", long},
-		{"a flood", flood, "last (exit status 1)", "…" + flood[len(flood)-webhook.StackTraceBytesMax+1:]},
+		{"more than the limit", oversized, "last (exit status 1)", "…" + oversized[len(oversized)-webhook.StackTraceBytesMax+1:]},
 	} {
 		w := &tailWriter{w: io.Discard}
 		for line := range strings.Lines(c.stderr) {

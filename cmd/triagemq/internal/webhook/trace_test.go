@@ -35,7 +35,7 @@ func TestTraceHeaders(t *testing.T) {
 }
 
 func TestTheResponseIsTheStackTrace(t *testing.T) {
-	flood := strings.Repeat("x", 2*StackTraceBytesMax)
+	long := strings.Repeat("x", 2*StackTraceBytesMax)
 	for _, c := range []struct {
 		status     int
 		body, want string
@@ -43,7 +43,7 @@ func TestTheResponseIsTheStackTrace(t *testing.T) {
 		{500, "boom\n", ""},
 		{500, "boom\n\tat header-secret\n", "boom\n\tat xxxxx"},
 		{500, "<html>\n\n<pre>boom<br>&nbsp;at main</pre>", "boom\n\u00a0at main"},
-		{500, flood, flood[:StackTraceBytesMax-len("…")] + "…"},
+		{500, long, long[:StackTraceBytesMax-len("…")] + "…"},
 		{307, "moved\nto a secret place", ""},
 	} {
 		s := senderFor(t, func(w http.ResponseWriter, _ *http.Request) {

@@ -66,7 +66,7 @@ type newJob struct {
 	// expiryMillis is 0 if the job does not expire.
 	expiryMillis int64
 
-	// enqueueHandlers.plan sets the following fields.
+	// newJob.encode sets the following fields.
 	entry     command.SendEntry
 	isOrdered bool
 	// isSentAlone is set if a later job of the same Send could be stored although this one is not.

@@ -1,0 +1,14 @@
+"""Fixtures that pytest loads automatically when the package is installed."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from ._node import Node, start_node
+
+
+@pytest.fixture(scope="session")
+def triagemq_node() -> Iterator[Node]:
+    """A real TriageMQ node that all tests of the session share."""
+    with start_node() as node:
+        yield node

@@ -39,7 +39,7 @@ type driver struct {
 // start starts a driver, and kills it when the test ends.
 func (l language) start(t *testing.T, urls ...string) *driver {
 	t.Helper()
-	command := must(l.command())(t)
+	command := l.command(t)
 	logPath := filepath.Join(t.TempDir(), "driver.log")
 	logFile := must(os.Create(logPath))(t)
 	defer logFile.Close()

@@ -108,11 +108,7 @@ func awaitKubernetes(t testing.TB, url string, trust *tls.Config) {
 // helm or kubectl.
 func KubernetesProgram(t testing.TB, name string) string {
 	t.Helper()
-	tools := os.Getenv("TRIAGEMQ_TOOLS")
-	if tools == "" {
-		tools = filepath.Join(os.Getenv("HOME"), ".cache", "triagemq-tools")
-	}
-	program := filepath.Join(tools, "kubernetes", "bin", name)
+	program := filepath.Join(toolDir("kubernetes"), "bin", name)
 	Need(t, program)
 	return program
 }

@@ -42,7 +42,7 @@ type OIDCProvider struct {
 // OIDC runs oidc-provider until the test ends. The tokens of people are valid for lifetime.
 func OIDC(t testing.TB, lifetime time.Duration) *OIDCProvider {
 	t.Helper()
-	node, modules := find(t, "node"), oidcModules()
+	node, modules := find(t, "node"), toolDir("oidc")
 	Need(t, filepath.Join(modules, "installed"))
 	// The provider runs as the test's user, because "nobody" cannot read that user's modules.
 	ws := &workspace{dir: t.TempDir()}
@@ -59,15 +59,6 @@ func OIDC(t testing.TB, lifetime time.Duration) *OIDCProvider {
 	ws.serve(t, "The provider is ready.", syscall.SIGTERM, node, program,
 		"--modules", modules, "--port", port, "--token-seconds", wholeSeconds(lifetime))
 	return &OIDCProvider{Issuer: "http://localhost:" + port}
-}
-
-// oidcModules returns the directory into which .ci/servers.d/oidc installs the provider.
-func oidcModules() string {
-	tools := os.Getenv("TRIAGEMQ_TOOLS")
-	if tools == "" {
-		tools = filepath.Join(os.Getenv("HOME"), ".cache", "triagemq-tools")
-	}
-	return filepath.Join(tools, "oidc")
 }
 
 func wholeSeconds(d time.Duration) string { return strconv.Itoa(int(d / time.Second)) }

@@ -1,7 +1,6 @@
 package servers
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -25,8 +24,7 @@ const (
 // S3 runs SeaweedFS with one empty bucket until the test ends, and returns the URL of its S3 port.
 func S3(t testing.TB) (endpoint string) {
 	t.Helper()
-	tools := cmp.Or(os.Getenv("TRIAGEMQ_TOOLS"), filepath.Join(os.Getenv("HOME"), ".cache", "triagemq-tools"))
-	binary := filepath.Join(tools, "seaweedfs", "bin", "weed")
+	binary := filepath.Join(toolDir("seaweedfs"), "bin", "weed")
 	Need(t, binary)
 	ws := &workspace{dir: t.TempDir()} // The user "nobody" may be unable to reach the binary.
 	identities := fmt.Sprintf(`{"identities": [{"name": "test", "actions": ["Admin", "Read", "Write", "List"],

@@ -1,0 +1,119 @@
+import type { Client } from './client.js'
+import { JobFailed, Refused, TimedOut, TriageMQError } from './errors.js'
+import { checkOptions, millis } from './options.js'
+
+/** What the broker knows about a job. */
+export interface JobStatus {
+  id: string
+  queue: string
+  /** The job's name. */
+  type?: string
+  /** Usually ready, scheduled, unacked (running), retrying, succeeded, dead or canceled. */
+  state: string
+  /** The job has ended, and will not run again unless someone replays it. */
+  finished: boolean
+  /** The number of the running or last attempt. It is 0 before the first. */
+  attempt: number
+  progress?: string
+  /** The result as JSON. */
+  result?: string
+  /** The result was longer than 16 KiB, and only its beginning is kept. */
+  resultCut?: boolean
+  error?: string
+  stackTrace?: string
+  errorCut?: boolean
+  /** Why the job is dead or was dropped. */
+  reason?: string
+  /** The queue to which the job was moved or dead-lettered. */
+  wentTo?: string
+  /** The ID of the debounced job that has replaced this one. */
+  replacedBy?: string
+  /** The queue keeps job records. Without them, the broker forgets a job when it ends. */
+  records: boolean
+  note?: string
+}
+
+/** Converts the broker's answer, whose names are in snake case. */
+export function statusFrom(answer: object): JobStatus {
+  const camelCase = (name: string) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase())
+  const entries = Object.entries(answer).map(([name, value]) => [camelCase(name), value])
+  return Object.fromEntries(entries) as JobStatus
+}
+
+export interface WaitOptions {
+  /** The longest wait in milliseconds, after which the call throws TimedOut. */
+  timeout?: number
+}
+
+/** One question waits at most this long, because the broker keeps it after its caller has left. */
+const QUESTION_WAIT = 20_000
+
+/** Refers to a job by its queue and ID. */
+export class JobRef<Result = unknown> {
+  readonly #client: Client
+
+  constructor(
+    client: Client,
+    readonly queue: string,
+    readonly id: string,
+  ) {
+    this.#client = client
+  }
+
+  /** Returns the job's current status. It throws Refused if the broker does not know the job. */
+  async status(options: WaitOptions = {}): Promise<JobStatus> {
+    const timeout = timeoutOf(options, 'status()') ?? this.#client.enqueueTimeout
+    return this.#client.sender.status(this.queue, this.id, 0, timeout)
+  }
+
+  /** Waits until the job has ended in any way, and returns its status. */
+  async wait(options: WaitOptions = {}): Promise<JobStatus> {
+    const { sender, enqueueTimeout } = this.#client
+    const timeout = timeoutOf(options, 'a wait') ?? Number.POSITIVE_INFINITY
+    const deadline = performance.now() + timeout
+    // The first question does not wait, so that a queue without records is reported at once.
+    let status = await sender.status(this.queue, this.id, 0, Math.min(timeout, enqueueTimeout))
+    while (!status.finished) {
+      if (!status.records) {
+        const advice = 'Turn them on with "triagemq job keep".'
+        throw new Refused(`Queue ${this.queue} keeps no job records. ${advice}`, {
+          code: 'no_job_records',
+        })
+      }
+      const left = Math.ceil(deadline - performance.now())
+      if (left <= 0) {
+        const message = `Job ${this.id} is still ${status.state} after ${timeout} ms.`
+        throw new TimedOut(message, { code: 'timeout' })
+      }
+      status = await sender.status(this.queue, this.id, Math.min(left, QUESTION_WAIT), left + 1000)
+    }
+    return status
+  }
+
+  /** Waits for the job's result. It throws JobFailed if the job ends without success. */
+  async result(options: WaitOptions = {}): Promise<Result> {
+    const status = await this.wait(options)
+    if (status.state !== 'succeeded') throw new JobFailed(status)
+    if (status.resultCut) {
+      const message = `Job ${this.id} has succeeded, but its result is longer than 16 KiB.`
+      throw new TriageMQError(message, { code: 'result_cut' })
+    }
+    try {
+      return status.result ? JSON.parse(status.result) : (undefined as Result)
+    } catch (cause) {
+      const message = `Job ${this.id} has succeeded, but its result is not JSON.`
+      throw new TriageMQError(message, { cause, code: 'result_not_json' })
+    }
+  }
+
+  /** Cancels the job. It throws Refused if the job has ended or does not exist. */
+  async cancel(options: WaitOptions = {}): Promise<void> {
+    const timeout = timeoutOf(options, 'cancel()') ?? this.#client.enqueueTimeout
+    return this.#client.sender.cancel(this.queue, this.id, timeout)
+  }
+}
+
+function timeoutOf(options: WaitOptions, owner: string): number | undefined {
+  checkOptions(options, { timeout: millis(1) }, owner)
+  return options.timeout
+}

@@ -29,6 +29,7 @@ from .middleware import Middleware
 from .prepared import Options, PreparedJob
 from .ref import JobRef
 from .sender import Sender, Status
+from .worker import Worker
 
 __version__ = "0.7.0"
 
@@ -60,5 +61,6 @@ __all__ = [
     "Snooze",
     "Status",
     "Unknown",
+    "Worker",
     "WorkerStuck",
 ]

@@ -64,7 +64,7 @@ class Attempt:
         self.is_async = bool(self.handler and self.handler.is_async)
         self.control = Control(save_checkpoint)
         number = max(_integer(headers.get("x-job-attempt"), 1), 1)
-        attempts = self.handler and self.handler.attempts
+        attempts = self.handler.attempts if self.handler else None
         is_last = _integer(headers.get("x-job-retries-left"), -1) == 0
         self.job = Job(
             id=job_id,
@@ -119,7 +119,9 @@ class Attempt:
         deliveries = max(_integer(self.job.headers.get("x-delivery-count"), 0), 0)
         report = _text(f"this worker has no handler for the job type {self.job.name!r}")
         is_waiting = deliveries < _UNKNOWN_TYPE_DELIVERIES_MAX
-        return Outcome("snooze" if is_waiting else "retry", report, _DEFAULT_BACKOFF(deliveries + 1))
+        return Outcome(
+            "snooze" if is_waiting else "retry", report, _DEFAULT_BACKOFF(deliveries + 1)
+        )
 
     def _call(self) -> Outcome:
         assert self.handler
@@ -174,7 +176,9 @@ class Attempt:
             return Outcome("snooze", _text(str(error)), error.seconds)
         summary = ""
         if time.monotonic() >= self.control.deadline and not isinstance(error, Reject):
-            summary = f"TimeoutError: the job has exceeded its timeout of {self.handler.timeout:g} s"
+            summary = (
+                f"TimeoutError: the job has exceeded its timeout of {self.handler.timeout:g} s"
+            )
         report = _describe(error, summary)
         # At the queue's own limit, the broker makes the dead letter, and records that as the cause.
         attempts = self.handler.attempts
@@ -186,7 +190,7 @@ class Attempt:
         return Outcome("retry", report, delay, exact=True, error=error)
 
     def _own_backoff(self) -> float | None:
-        rule = self.handler and self.handler.backoff
+        rule = self.handler.backoff if self.handler else None
         if rule is None:
             return None
         try:

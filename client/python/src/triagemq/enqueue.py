@@ -89,6 +89,8 @@ def batch(
 class _Sending:
     """One job between the start and the end of its middleware."""
 
+    future: Future[None]
+
     def __init__(self, app: App, job: PreparedJob) -> None:
         timeout = job.options.get("enqueue_timeout", app.enqueue_timeout)
         seconds = to_seconds("enqueue_timeout", timeout)

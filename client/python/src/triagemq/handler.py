@@ -35,7 +35,7 @@ class Handler:
         self.signature = inspect.Signature(parameters[self.takes_job :])
         """The parameters that are the job's arguments."""
         try:
-            self.timeout = timeout and to_seconds("timeout", timeout)
+            self.timeout = None if timeout is None else to_seconds("timeout", timeout)
             self._check(options)
         except ValueError as error:
             name = getattr(function, "__qualname__", function)

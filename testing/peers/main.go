@@ -6,7 +6,8 @@
 // so ratios within a round are more reliable than absolute figures.
 //
 // The subcommand "streams" compares replayable streams instead (see streams.go), "kafka" measures
-// topics (see kafka.go), and "sharing" measures how publishers affect each other (see sharing.go).
+// topics (see kafka.go), "sharing" measures how publishers affect each other (see sharing.go), and
+// "jobs" compares the job libraries with BullMQ and Celery (see jobs.go).
 //
 // RabbitMQ is installed from conda-forge, or from Debian if micromamba is missing. NATS is built
 // from its Go module. The programs redis-server, strace and cc must be on the PATH.
@@ -43,6 +44,8 @@ func run(ctx context.Context, args []string) error {
 		return runKafka(ctx, args[1:])
 	case len(args) > 0 && args[0] == "sharing":
 		return runSharing(ctx, args[1:])
+	case len(args) > 0 && args[0] == "jobs":
+		return runJobs(ctx, args[1:])
 	case len(args) == 2 && (args[0] == topicLoadCommand || args[0] == queueLoadCommand):
 		return runLoad(ctx, args[0], args[1])
 	case len(args) == 2 && args[0] == readersCommand:

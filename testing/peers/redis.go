@@ -16,7 +16,10 @@ import (
 )
 
 // redisStreams is a single Redis server that fsyncs its append-only file before it replies.
-type redisStreams struct{ version string }
+type redisStreams struct {
+	version         string
+	syncsEachSecond bool // reply at once instead, and fsync once per second
+}
 
 func (b *redisStreams) describe() description {
 	return description{kindRedis, "Redis " + b.version + " Streams"}
@@ -44,19 +47,23 @@ func (b *redisStreams) open(ctx context.Context, dir string, d disk) (cluster, e
 	if err != nil {
 		return nil, err
 	}
-	c := &redisNode{dir: dir, port: ports[0], processes: p}
+	c := &redisNode{dir: dir, port: ports[0], fsync: "always", processes: p}
+	if b.syncsEachSecond {
+		c.fsync = "everysec"
+	}
 	return p.launch(ctx, c, func(ctx context.Context) error { return awaitListeners(ctx, loopback(c.port)) })
 }
 
 type redisNode struct {
-	dir  string
-	port int
+	dir   string
+	port  int
+	fsync string // the value of appendfsync
 	*processes
 }
 
 func (c *redisNode) start(context.Context) error {
 	return c.spawn(nil, "redis-server", "--bind", "127.0.0.1", "--port", strconv.Itoa(c.port), "--dir", c.dir,
-		"--appendonly", "yes", "--appendfsync", "always", "--save", "")
+		"--appendonly", "yes", "--appendfsync", c.fsync, "--save", "")
 }
 
 func (c *redisNode) declare(ctx context.Context, queue string) (leader int, err error) {

@@ -38,7 +38,6 @@ var prepare = map[string]func(t *testing.T, dir string){
 		}
 	},
 	"celery": func(t *testing.T, _ string) { servers.Need(t, "celery") },
-	"node":   installNodePackages,
 	"php": func(t *testing.T, dir string) {
 		servers.Need(t, "php", "/usr/share/php/PhpAmqpLib/autoload.php")
 		write(t, filepath.Join(dir, "vendor/autoload.php"), "<?php require 'PhpAmqpLib/autoload.php';")
@@ -54,6 +53,10 @@ var prepare = map[string]func(t *testing.T, dir string){
 	},
 }
 
+// libraryExamples use the Python and TypeScript libraries. They have their own tests, which run
+// with those of the libraries.
+var libraryExamples = []string{"bullmq-port", "django", "express", "fastapi"}
+
 func installNodePackages(t *testing.T, dir string) {
 	servers.Need(t, "node", "npm")
 	install := exec.Command("npm", "install", "--prefer-offline", "--no-audit")
@@ -67,6 +70,7 @@ func installNodePackages(t *testing.T, dir string) {
 // copying the example.
 func TestPages(t *testing.T) {
 	pages, err := filepath.Glob("*/README.md")
+	pages = slices.DeleteFunc(pages, func(page string) bool { return slices.Contains(libraryExamples, filepath.Dir(page)) })
 	if err != nil || len(pages) != len(prepare) {
 		t.Fatalf("%d pages, and %d known: %v", len(pages), len(prepare), err)
 	}

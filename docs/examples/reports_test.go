@@ -36,9 +36,9 @@ func checkReports(t *testing.T, n *harness.Node, env []string) {
 		"AWS_ACCESS_KEY_ID=guest", "AWS_SECRET_ACCESS_KEY=guest", "AWS_EC2_METADATA_DISABLED=true")
 	const pythonError = "ValueError('invalid address: nobody')"
 	for _, w := range []struct{ library, command, queue, state, failure string }{
-		{"pika", "python3 pika_worker.py", "receipts", "dead_lettered", pythonError},
-		{"amqplib", "node amqplib_worker.js", "refunds", "dead_lettered", "Error: invalid address: nobody"},
-		{"boto3", "python3 boto3_worker.py", "invoices", "failed", pythonError},
+		{"pika", "python3 pika_report.py", "receipts", "dead_lettered", pythonError},
+		{"amqplib", "node amqplib_report.js", "refunds", "dead_lettered", "Error: invalid address: nobody"},
+		{"boto3", "python3 boto3_report.py", "invoices", "failed", pythonError},
 	} {
 		t.Run(w.library, func(t *testing.T) {
 			t.Parallel()
@@ -59,9 +59,9 @@ func checkReports(t *testing.T, n *harness.Node, env []string) {
 				"_retries": "attempt 1\nattempt 1\nattempt 2\ngiving up\n",
 				"_cancel":  "page 1\npage 2\nstopped\n",
 			} {
-				checkOutput(ctx, t, dir, env, strings.Replace(w.command, "_worker", suffix, 1), want)
+				checkOutput(ctx, t, dir, env, strings.Replace(w.command, "_report", suffix, 1), want)
 			}
-			checkBatch(ctx, t, dir, env, strings.Replace(w.command, "_worker", "_batch", 1))
+			checkBatch(ctx, t, dir, env, strings.Replace(w.command, "_report", "_batch", 1))
 		})
 	}
 	t.Run("celery", func(t *testing.T) {

@@ -1,4 +1,4 @@
-"""A Celery application that sends welcome emails and loses no task when a worker dies."""
+"""A Celery application that sends welcome emails, and loses none of them when a worker dies."""
 import os
 import re
 import sys
@@ -31,7 +31,7 @@ def welcome(address):
     return send(address)
 
 
-@app.task(acks_late=False)  # Celery's default: acknowledge the task before it runs.
+@app.task(acks_late=False)  # Celery's default. This task never runs twice, but a crash loses it.
 def newsletter(address):
     return send(address)
 

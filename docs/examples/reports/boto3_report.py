@@ -1,10 +1,12 @@
 """An SQS worker that reports the result or the error of each job."""
+
 import os
 import sys
 
 import boto3
 
-sqs = boto3.client("sqs", endpoint_url=os.environ["AWS_ENDPOINT_URL"])  # Without it, boto3 calls AWS.
+# Without endpoint_url, boto3 calls AWS.
+sqs = boto3.client("sqs", endpoint_url=os.environ["AWS_ENDPOINT_URL"])
 queue_url = sqs.create_queue(QueueName="invoices")["QueueUrl"]
 
 

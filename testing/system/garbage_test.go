@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 	"testing"
 	"time"
 
@@ -83,6 +84,9 @@ func TestIdleConnections(t *testing.T) {
 	n := c.Nodes[1]
 	before := must(n.ResidentBytes())(t)
 	open := make(chan error, 16)
+	// Each close waits for a log entry, so they take much longer one after the other.
+	var closing sync.WaitGroup
+	t.Cleanup(closing.Wait)
 	for range 16 {
 		go func() {
 			for range idleConnections / 16 {
@@ -91,7 +95,7 @@ func TestIdleConnections(t *testing.T) {
 					open <- err
 					return
 				}
-				t.Cleanup(func() { conn.Close() })
+				t.Cleanup(func() { closing.Go(func() { conn.Close() }) })
 			}
 			open <- nil
 		}()

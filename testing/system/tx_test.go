@@ -163,10 +163,20 @@ func (m *mover) commit() error {
 	return nil
 }
 
-// drainIDs empties a queue with basic.get and counts each message ID.
+// drainIDs empties a queue and counts each message ID. A consumer takes most messages, because each
+// basic.get waits for a log entry of its own.
 func drainIDs(t *testing.T, n *harness.Node, queue string) map[string]int {
 	t.Helper()
 	ch, seen := channel(t, n), map[string]int{}
+	ready := must(harness.QueueLength(n, queue))(t)
+	deliveries := must(ch.Consume(queue, "drain", true, false, false, false, nil))(t)
+	for range ready {
+		seen[nextDelivery(t, deliveries).MessageId]++
+	}
+	check(t, ch.Cancel("drain", false))
+	for d := range deliveries {
+		seen[d.MessageId]++
+	}
 	for {
 		d, ok := must2(ch.Get(queue, true))(t)
 		if !ok {

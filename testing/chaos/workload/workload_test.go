@@ -200,7 +200,7 @@ func startNode(t *testing.T) *node.Node {
 	conf := node.Default()
 	conf.DataDir, conf.LogLevel, conf.DiskFreeLow = filepath.Join(t.TempDir(), "data"), "error", 0
 	conf.AMQPAddr, conf.HTTPAddr, conf.SQSAddr, conf.PeerAddr, conf.GossipAddr = anyPort, anyPort, anyPort, anyPort, anyPort
-	conf.Kafka.Addr = anyPort
+	conf.Kafka.Addr, conf.CheapDefaultPass = anyPort, true
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaseTimeout = quickly, quickly, quickly
 	n, err := node.Open(conf)
 	if err != nil {

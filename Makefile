@@ -126,6 +126,12 @@ test-system: ## test clusters of real server processes
 test-extra: ## test the documentation, the web UI and the benchmark and chaos tools; tests are skipped if a program that .ci/servers installs is missing
 	$(RUN) tools libraries docs browser
 
+.PHONY: test-clients
+test-clients: ## lint and test the Python and TypeScript libraries, their packages and their examples; installs their tools (needs micromamba and npm)
+	.ci/servers.d/python
+	.ci/servers.d/typescript
+	TRIAGEMQ_TEST_SERVERS=all $(RUN) languages libraries
+
 .PHONY: test-modules
 test-modules: ## test the other Go modules; database tests are skipped unless .ci/servers has installed Redis, PostgreSQL and MariaDB
 	$(RUN) modules
@@ -136,7 +142,7 @@ test-long: ## run the randomized tests in full with a new seed, the fuzzers and 
 
 .PHONY: test-ha
 test-ha: ## run the long high-availability tests: failover, membership, upgrades, corruption and random faults (about an hour)
-	$(RUN) upgrade ha
+	$(RUN) upgrade ha library-failover
 
 .PHONY: test-root
 test-root: ## run the network partition, power loss and memory limit tests (needs root and iproute2)
@@ -168,7 +174,7 @@ format:
 	if [[ -n "$$unformatted" ]]; then printf 'not gofmt-ed:\n%s\n' "$$unformatted"; exit 1; fi
 
 .PHONY: lint
-lint: ## run the linters for Go, shell scripts, workflows and new JavaScript, and check the generated files
+lint: ## run the linters for Go, shell scripts, workflows, Python and JavaScript, and check the generated files
 	$(RUN) lint
 
 .PHONY: vulncheck
@@ -273,6 +279,13 @@ bench-compaction: build ## compact ten million updates of 100,000 keys on nodes 
 .PHONY: bench-sharing
 bench-sharing: build ## measure a quiet job queue beside a full load, and the rates of busy publishers on different nodes (a minute)
 	cd testing/peers && $(GO) run . sharing $(PEERS)
+
+.PHONY: bench-jobs
+bench-jobs: build ## compare the Python and TypeScript libraries with Celery and BullMQ (5 minutes; needs redis-server, npm and micromamba); PEERS="-memory 1000000" measures their workers' memory
+	.ci/servers.d/python
+	.ci/servers.d/typescript
+	cd testing/peers/jobs && npm install --no-package-lock --ignore-scripts --no-audit --no-fund
+	cd testing/peers && $(GO) run . jobs -python "$${TRIAGEMQ_TOOLS:-$$HOME/.cache/triagemq-tools}/python/bin/python" $(PEERS)
 
 .PHONY: bench-standby
 bench-standby: build ## measure what a standby site costs the active one, its lag and a planned switch (4 minutes; needs root, iproute2 and iptables)

@@ -34,6 +34,7 @@ jobs:
           - fuzz
           - upgrade
           - ha
+          - library
           - root
           - chaos
           - mutants

@@ -25,8 +25,10 @@ type scene struct {
 }
 
 func newScene(t *testing.T, l language, n *harness.Node) *scene {
-	return &scene{T: t, language: l, node: n, queue: strings.ReplaceAll(t.Name(), "/", ".")}
+	return &scene{T: t, language: l, node: n, queue: queueOf(t)}
 }
+
+func queueOf(t *testing.T) string { return strings.ReplaceAll(t.Name(), "/", ".") }
 
 // startNode starts a node that keeps job records.
 func startNode(t *testing.T) *harness.Node {

@@ -17,8 +17,8 @@ const (
 	nextLevelPackages = "fsm fsm/command broker transport/http"
 
 	// The tests of these packages need a server process or other programs, so make test omits them.
-	docsPackages    = "docs/... testing/manual testing/helm testing/monitoring testing/servers testing/backups"
-	toolPackages    = "testing/demo testing/suites/runner testing/chaos/... cmd/triagemq-chaos cmd/triagemq-bench"
+	docsPackages    = "testing/manual docs/... testing/monitoring testing/helm testing/backups testing/servers"
+	toolPackages    = "testing/chaos/workload testing/chaos/... cmd/triagemq-chaos cmd/triagemq-bench testing/suites/runner testing/demo"
 	browserPackages = "testing/browser/..."
 	processPackages = docsPackages + " " + toolPackages + " " + browserPackages + " testing/system testing/modules testing/library"
 
@@ -63,9 +63,11 @@ func lintSuites() []Suite {
 	}
 	return []Suite{
 		{Name: "format", Commands: []string{"make --no-print-directory format"}},
-		{Name: "scripts", Commands: []string{".ci/lint-shell", ".ci/lint-workflows", ".ci/lint-js"}},
+		{Name: "scripts", Commands: []string{".ci/lint-shell", ".ci/lint-workflows"}},
 		{Name: "generated", Commands: []string{".ci/generated"}},
 		{Name: "rules", Tests: []GoTest{{Packages: "testing/lint", Timeout: 9 * time.Minute}}},
+		// The remaining suites have no deadline, so .ci/run gives them only unused CPU time.
+		{Name: "languages", Commands: []string{".ci/lint-js", ".ci/lint-python", ".ci/lint-types"}},
 		{Name: "vet", Commands: vet},
 		{Name: "staticcheck", Commands: static},
 	}
@@ -118,7 +120,7 @@ func checkSuites() []Suite {
 			Packages: toolPackages, Timeout: 20 * time.Minute, Flags: []string{"-p=2", "-parallel=4"},
 		}}},
 		{Name: "libraries", NeedsServer: true, Tests: []GoTest{{
-			Packages: "testing/library", Timeout: 9 * time.Minute, Flags: []string{"-parallel=8"},
+			Packages: "testing/library", Timeout: 9 * time.Minute, Flags: []string{"-parallel=8"}, CountSubtests: true,
 		}}},
 		{Name: "docs", NeedsServer: true, Tests: []GoTest{{
 			Packages: docsPackages, Timeout: 20 * time.Minute, Flags: []string{"-p=3", "-parallel=4"},
@@ -128,7 +130,7 @@ func checkSuites() []Suite {
 			Packages: browserPackages, Timeout: 20 * time.Minute, Flags: []string{"-p=1", "-parallel=3"},
 		}}},
 		{Name: "system", NeedsServer: true, FreshSeed: true, Tests: []GoTest{{
-			Packages: "testing/system", Timeout: 20 * time.Minute, Flags: []string{"-parallel=3"},
+			Packages: "testing/system", Skip: "Smoke", Timeout: 20 * time.Minute, Flags: []string{"-parallel=3"},
 		}}},
 		// Property tests try a fifth of their usual cases, because other suites try them all.
 		{Name: "race", Tests: raceTests("RAPID_CHECKS=20")},

@@ -15,6 +15,7 @@ type GoTest struct {
 	Module string
 	// Packages and Except are patterns such as "fsm" and "fsm/...", separated by spaces. They are
 	// relative to the root of the repository, and "..." matches every package of the module.
+	// Packages start in the order of their patterns, so list the slowest first.
 	Packages, Except string
 
 	Tag   string // a build tag
@@ -28,6 +29,8 @@ type GoTest struct {
 	Timeout time.Duration // for each package
 	Flags   []string      // further flags, which must not select tests
 	Env     []string
+	// CountSubtests makes the summary count subtests like top-level tests.
+	CountSubtests bool
 	// Cached lets go test reuse the result of a package whose inputs have not changed.
 	Cached bool
 	// Resume lets make nightly omit the tests that have passed. It requires a single package,
@@ -72,8 +75,13 @@ func (g GoTest) Covers(t Test) bool {
 	return !g.Short && g.Subtests == "" && g.Selects(ctx, t)
 }
 
-func matchesPackage(patterns, dir string) bool {
-	return slices.ContainsFunc(strings.Fields(patterns), func(pattern string) bool {
+// Rank returns the position of the first pattern in Packages that matches a package, or -1.
+func (g GoTest) Rank(dir string) int { return firstMatch(g.Packages, dir) }
+
+func matchesPackage(patterns, dir string) bool { return firstMatch(patterns, dir) >= 0 }
+
+func firstMatch(patterns, dir string) int {
+	return slices.IndexFunc(strings.Fields(patterns), func(pattern string) bool {
 		prefix, isTree := strings.CutSuffix(pattern, "...")
 		return pattern == dir || isTree && strings.HasPrefix(dir+"/", prefix)
 	})

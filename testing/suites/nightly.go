@@ -25,9 +25,8 @@ func Nightly() []Suite {
 		}}}),
 		inGroup("ha", Suite{Name: "ha", NeedsServer: true, FreshSeed: true, Tests: []GoTest{{
 			Packages: "testing/system", Tag: "ha", Run: "^TestHA", Skip: "^TestHAUpgrade", Timeout: 150 * time.Minute, Resume: ByTest,
-		}, {
-			Packages: "testing/library", Tag: "ha", Run: "^TestHA", Timeout: time.Hour, Resume: ByTest,
 		}}}),
+		inGroup("library", librarySuites()...),
 		inGroup("root", rootSuites()...),
 		inGroup("chaos", chaosSuites()...),
 		inGroup("install", Suite{
@@ -81,6 +80,19 @@ func seedSuites() []Suite {
 			Packages: nextLevelPackages, Tag: "nextlevel", Timeout: 20 * time.Minute, Env: []string{allSeeds},
 		}}},
 		{Name: "race-full", FreshSeed: true, Tests: raceTests(allSeeds)},
+	}
+}
+
+func librarySuites() []Suite {
+	const install = ".ci/servers.d/python; .ci/servers.d/typescript"
+	return []Suite{
+		{Name: "library-failover", NeedsServer: true, Setup: install, Tests: []GoTest{{
+			Packages: "testing/library", Tag: "ha", Run: "^TestHA", Timeout: time.Hour, Resume: ByTest,
+		}}},
+		{Name: "library-long", NeedsServer: true, Setup: install, Tests: []GoTest{{
+			Packages: "testing/library", Run: "^Test(Python|TypeScript)Library$", Timeout: 2 * time.Hour,
+			Env: []string{"TRIAGEMQ_TEST_LONG=1"}, Flags: []string{"-parallel=1"}, CountSubtests: true,
+		}}},
 	}
 }
 

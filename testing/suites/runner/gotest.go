@@ -57,6 +57,9 @@ func (s *suiteRun) packagesOf(call suites.GoTest) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	tests = slices.SortedStableFunc(slices.Values(tests), func(a, b suites.Test) int {
+		return call.Rank(a.Dir) - call.Rank(b.Dir)
+	})
 	name, _, _ := strings.Cut(s.test, "/")
 	var packages []string
 	for _, t := range tests {
@@ -123,6 +126,9 @@ func (s *suiteRun) expand(words []string) []string {
 func (s *suiteRun) addOutcome(call suites.GoTest, o outcome) {
 	if o.Action == skipped {
 		s.result.Skipped = append(s.result.Skipped, fmt.Sprintf("%s (%s)", o, o.Reason))
+	}
+	if call.CountSubtests && o.depth() == 2 {
+		s.result.Tests = append(s.result.Tests, o)
 	}
 	// Subtests often depend on earlier ones, so only BySubtest reports them individually.
 	unitDepth := max(int(call.Resume), 1)

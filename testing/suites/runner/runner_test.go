@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -44,6 +45,24 @@ func TestNamedSubtestReplacesThoseOfTheSuite(t *testing.T) {
 	s := sampleSuite(suites.GoTest{Packages: "a", Subtests: "bad"})
 	c.wantFailures(c.run(s, options{test: "TestSecond/good", verbose: true}))
 	c.wantOutput("--- PASS: TestSecond/good")
+}
+
+func TestSubtestsAreCountedOnRequest(t *testing.T) {
+	c := newCheckout(t)
+	s := sampleSuite(suites.GoTest{Packages: "a", CountSubtests: true})
+	c.check(summarize(c.out, []result{c.run(s, options{})}))
+	c.wantOutput("\n5 passed, 0 failed, 0 skipped\n")
+}
+
+func TestPackagesStartInTheOrderOfTheirPatterns(t *testing.T) {
+	c := newCheckout(t)
+	c.write("b/b_test.go", "package b\n\nfunc TestB() {}\n")
+	run := &suiteRun{runner: c.runner}
+	packages, err := run.packagesOf(suites.GoTest{Packages: "b ..."})
+	c.check(err)
+	if !slices.Equal(packages, []string{"./b", "./a"}) {
+		t.Errorf("the packages are %v, want b before a", packages)
+	}
 }
 
 func TestCrashIsBlamedOnTheRunningTest(t *testing.T) {

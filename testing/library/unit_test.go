@@ -1,0 +1,106 @@
+package library
+
+import (
+	"cmp"
+	"context"
+	"encoding/xml"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/triagemq/triagemq/testing/harness"
+	"github.com/triagemq/triagemq/testing/servers"
+)
+
+// The tests in this file run each library's own tests, and report them as subtests.
+
+// longVariable makes a library also run its slow tests. No test may be skipped then.
+const longVariable = "TRIAGEMQ_TEST_LONG"
+
+func TestPythonLibrary(t *testing.T) {
+	t.Parallel()
+	report := filepath.Join(t.TempDir(), "report.xml")
+	dir := filepath.Join(servers.Checkout(t), "client", "python")
+	runTests(t, dir, report, "env", servers.PythonPath(t), servers.Python(t),
+		"-m", "pytest", "-q", "-p", "no:cacheprovider", "--junitxml", report)
+}
+
+func TestTypeScriptLibrary(t *testing.T) {
+	t.Parallel()
+	report := filepath.Join(t.TempDir(), "report.xml")
+	dir := servers.TypeScriptLibrary(t)
+	files := must(filepath.Glob(filepath.Join(dir, "test", "*.test.*js")))(t)
+	command := []string{
+		"node", "--test", "--test-concurrency=2",
+		"--test-reporter=spec", "--test-reporter-destination=stdout",
+		"--test-reporter=junit", "--test-reporter-destination=" + report,
+	}
+	runTests(t, dir, report, append(command, files...)...)
+}
+
+// runTests runs a command that writes a report in JUnit's format.
+func runTests(t *testing.T, dir, report string, command ...string) {
+	// The command ends before the package's timeout, which would lose its output.
+	ctx := t.Context()
+	if deadline, ok := t.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-time.Minute))
+		defer cancel()
+	}
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "TRIAGEMQ_BINARY="+harness.Binary(t))
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	cmd.WaitDelay = 20 * time.Second
+	if output, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%s: %v\n%s", strings.Join(command, " "), err, output)
+	}
+
+	var root junitSuite
+	check(t, xml.Unmarshal(must(os.ReadFile(report))(t), &root))
+	cases := root.allCases()
+	if !slices.ContainsFunc(cases, func(c junitCase) bool { return c.Skipped == nil }) {
+		t.Error("no test has run")
+	}
+	for _, c := range cases {
+		t.Run(strings.ReplaceAll(c.Name, "/", "_"), c.report)
+	}
+}
+
+type junitSuite struct {
+	Suites []junitSuite `xml:"testsuite"`
+	Cases  []junitCase  `xml:"testcase"`
+}
+
+func (s junitSuite) allCases() []junitCase {
+	cases := s.Cases
+	for _, inner := range s.Suites {
+		cases = append(cases, inner.allCases()...)
+	}
+	return cases
+}
+
+type junitCase struct {
+	Name    string     `xml:"name,attr"`
+	Failure *junitNote `xml:"failure"`
+	Error   *junitNote `xml:"error"`
+	Skipped *junitNote `xml:"skipped"`
+}
+
+type junitNote struct {
+	Message string `xml:"message,attr"`
+}
+
+func (c junitCase) report(t *testing.T) {
+	switch problem := cmp.Or(c.Failure, c.Error); {
+	case problem != nil:
+		t.Error(problem.Message)
+	case c.Skipped != nil && os.Getenv(longVariable) != "":
+		t.Errorf("the test was skipped although %s is set: %s", longVariable, c.Skipped.Message)
+	case c.Skipped != nil:
+		t.Skip(c.Skipped.Message)
+	}
+}

@@ -9,7 +9,7 @@ import logging
 import time
 import traceback
 from collections.abc import Mapping
-from contextlib import ExitStack
+from contextlib import AsyncExitStack, ExitStack
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -127,8 +127,10 @@ class Attempt:
         assert self.handler
         result = None
         try:
+            self.job.progress()
             with ExitStack() as blocks:
-                self._enter(blocks)
+                for middleware in self._middleware:
+                    blocks.enter_context(middleware.attempt(self.job))
                 result = self.handler.call(self.job, self.job.args)
                 if inspect.iscoroutine(result):  # A plain decorator hides an async function.
                     result = asyncio.run(result)
@@ -142,8 +144,10 @@ class Attempt:
         result = None
         self._task = asyncio.current_task()
         try:
-            with ExitStack() as blocks:
-                self._enter(blocks)
+            self.job.progress()
+            async with AsyncExitStack() as blocks:
+                for middleware in self._middleware:
+                    await blocks.enter_async_context(middleware.aattempt(self.job))
                 async with asyncio.timeout(self.handler.timeout):
                     result = await self.handler.call(self.job, self.job.args)
                 self.job.progress()
@@ -152,11 +156,6 @@ class Attempt:
         finally:
             self._task = None
         return self._success(result)
-
-    def _enter(self, blocks: ExitStack) -> None:
-        self.job.progress()
-        for middleware in self._middleware:
-            blocks.enter_context(middleware.attempt(self.job))
 
     def _success(self, result: object) -> Outcome:
         try:
@@ -173,7 +172,7 @@ class Attempt:
         if isinstance(error, Suspended):
             return Outcome("snooze", _text(str(error)), exact=True)
         if isinstance(error, Snooze):
-            return Outcome("snooze", _text(str(error)), error.seconds)
+            return Outcome("snooze", _text(str(error)), error.seconds, error=error)
         summary = ""
         if time.monotonic() >= self.control.deadline and not isinstance(error, Reject):
             summary = (

@@ -1,13 +1,19 @@
 """Code that runs around enqueues and attempts."""
 
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import AsyncIterator
+from contextlib import (
+    AbstractAsyncContextManager,
+    AbstractContextManager,
+    asynccontextmanager,
+    nullcontext,
+)
 
 from .job import Job
 from .prepared import PreparedJob
 
 
 class Middleware:
-    """The base class for `App.use`. Override either method, usually with `@contextmanager`.
+    """The base class for `App.use`. Override any method, usually with `@contextmanager`.
 
     The same context manager serves blocking and async code, so it should not block for long. The
     middleware that was added first is the outermost.
@@ -28,3 +34,13 @@ class Middleware:
         It sees the handler's exception, and may replace it, for example with Reject.
         """
         return nullcontext()
+
+    def aattempt(self, job: Job) -> AbstractAsyncContextManager[object]:
+        """Replaces `attempt` for async handlers. Override it only if you need to await."""
+        return _as_async(self.attempt(job))
+
+
+@asynccontextmanager
+async def _as_async(block: AbstractContextManager[object]) -> AsyncIterator[None]:
+    with block:
+        yield

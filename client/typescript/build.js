@@ -85,4 +85,3 @@ for (const format of ['esm', 'cjs']) {
 }
 writeFileSync(join(dist, 'cjs/package.json'), '{ "type": "commonjs" }\n')
 cpSync(join(amqplib, 'LICENSE-MIT'), join(dist, 'LICENSE-amqplib'))
-cpSync(join(root, '../../LICENSE'), join(dist, 'LICENSE'))

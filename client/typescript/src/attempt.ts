@@ -188,13 +188,18 @@ export class Attempt implements Job {
     const timer = this.#startTimer()
     try {
       const result = await this.#call(this.#registration, args, 0)
-      if (this.#handedOver || this.#abortReason instanceof Canceled) return this.#outcomeOf(null)
-      return succeeded(result)
+      return this.#resultCounts ? succeeded(result) : this.#outcomeOf(undefined)
     } catch (error) {
       return this.#outcomeOf(error)
     } finally {
       clearInterval(timer)
     }
+  }
+
+  /** A handler that succeeds despite a timeout has done its work, so its result counts. */
+  get #resultCounts(): boolean {
+    const reason = this.#abortReason
+    return !this.#handedOver && (reason === undefined || reason instanceof TimedOut)
   }
 
   get #maxAttempts(): number {

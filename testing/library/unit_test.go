@@ -23,17 +23,28 @@ const longVariable = "TRIAGEMQ_TEST_LONG"
 
 func TestPythonLibrary(t *testing.T) {
 	t.Parallel()
-	report := filepath.Join(t.TempDir(), "report.xml")
-	dir := filepath.Join(servers.Checkout(t), "client", "python")
-	runTests(t, dir, report, "env", servers.PythonPath(t), servers.Python(t),
-		"-m", "pytest", "-q", "-p", "no:cacheprovider", "--junitxml", report)
+	runPytest(t, filepath.Join(servers.Checkout(t), "client", "python"))
 }
 
 func TestTypeScriptLibrary(t *testing.T) {
 	t.Parallel()
+	runNodeTests(t, servers.TypeScriptLibrary(t), "test/*.test.*js")
+}
+
+func runPytest(t *testing.T, dir string, flags ...string) {
 	report := filepath.Join(t.TempDir(), "report.xml")
-	dir := servers.TypeScriptLibrary(t)
-	files := must(filepath.Glob(filepath.Join(dir, "test", "*.test.*js")))(t)
+	command := []string{
+		"env", servers.PythonPath(t), servers.Python(t), "-m", "pytest", "-q", "-p", "no:cacheprovider", "--junitxml", report,
+	}
+	runTests(t, dir, report, append(command, flags...)...)
+}
+
+func runNodeTests(t *testing.T, dir, pattern string) {
+	report := filepath.Join(t.TempDir(), "report.xml")
+	files := must(filepath.Glob(filepath.Join(dir, pattern)))(t)
+	if len(files) == 0 {
+		t.Fatalf("no file matches %s", pattern)
+	}
 	command := []string{
 		"node", "--test", "--test-concurrency=2",
 		"--test-reporter=spec", "--test-reporter-destination=stdout",

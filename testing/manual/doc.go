@@ -13,6 +13,7 @@
 //     running keeps its terminal.
 //   - A python block runs as a program, and must print the text block that follows it, if any. If
 //     its first line is a comment with a file name, it is saved under that name instead.
+//   - A js or ts block is saved if its first line is such a comment. Otherwise it is ignored.
 //   - A diff block edits the file that its first line names (diff_test.go).
 //   - A go block with a whole program is saved as main.go. Fragments are checked by
 //     client/docs_test.go instead.

@@ -28,10 +28,13 @@ func (b block) runnable() bool {
 	if b.language == "go" {
 		return strings.HasPrefix(b.text, "package main\n")
 	}
+	if b.language == "js" || b.language == "ts" {
+		return b.file() != ""
+	}
 	return slices.Contains([]string{"sh", "console", "python", "diff"}, b.language)
 }
 
-var fileComment = regexp.MustCompile(`^# ([\w-]+\.py)\n`)
+var fileComment = regexp.MustCompile(`^(?:#|//) ([\w/-]+(?:\.test)?\.(?:py|[cm]?[jt]s))\n`)
 
 // file returns the name of the file that the block's first line names, or "" if it names none.
 func (b block) file() string {

@@ -41,7 +41,7 @@ func (s *session) block(b block) {
 			command, output, _ := strings.Cut(part, "\n")
 			s.expect(command, parseOutput(output, exact))
 		}
-	case b.language == "python" && b.file() != "":
+	case b.language != "diff" && b.file() != "":
 		s.write(b.file(), b.text)
 	case b.language == "python":
 		s.write("program.py", b.text)
@@ -67,7 +67,11 @@ func (s *session) edit(name, diff string) {
 }
 
 func (s *session) write(name, text string) {
-	if err := os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o644); err != nil {
+	path := filepath.Join(s.dir, name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		s.t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		s.t.Fatal(err)
 	}
 }

@@ -1,6 +1,10 @@
 package manual
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -70,11 +74,14 @@ const checkout = `git clone --quiet "$GIT_CONFIG_VALUE_0" triagemq`
 
 // pageSetups holds the functions that create the prerequisites of individual pages.
 var pageSetups = map[string]func(y *session){
-	"README.md":                 func(y *session) { y.command(checkout+" && cd triagemq", nil) },
-	"docs/clients/go.md":        func(y *session) { y.command(checkout, nil) },
-	"docs/clients/rabbitmq.md":  startOtherBroker,
-	"docs/operations/backup.md": startS3,
-	"docs/operations/nodes.md":  func(y *session) { y.command(leaveSalvage, nil) },
+	"README.md":                  func(y *session) { y.command(checkout+" && cd triagemq", nil) },
+	"docs/clients/go.md":         func(y *session) { y.command(checkout, nil) },
+	"docs/clients/python.md":     usePythonLibrary,
+	"docs/clients/django.md":     usePythonLibrary,
+	"docs/clients/typescript.md": useTypeScriptLibrary,
+	"docs/clients/rabbitmq.md":   startOtherBroker,
+	"docs/operations/backup.md":  startS3,
+	"docs/operations/nodes.md":   func(y *session) { y.command(leaveSalvage, nil) },
 	"docs/operations/restore.md": func(y *session) {
 		servers.Need(y.t, "age-keygen")
 		startS3(y)
@@ -84,6 +91,29 @@ var pageSetups = map[string]func(y *session){
 	// On a busy machine the page's script may find a problem and call mail.
 	"docs/operations/troubleshooting.md": func(y *session) { y.command("mail() { cat; }", nil) },
 }
+
+// usePythonLibrary gives the session a virtual environment that has the library of this checkout.
+// In it, pip needs no network, because the library's dependencies are installed.
+func usePythonLibrary(y *session) {
+	venv := y.t.TempDir()
+	path := fmt.Sprintf("PATH=%s/bin:%s/bin:%s", venv, os.Getenv(sandboxVariable), os.Getenv("PATH"))
+	// pip reads PIP_NO_BUILD_ISOLATION as whether to isolate the build.
+	y.env = slices.Concat(y.env, []string{path, "PIP_NO_INDEX=1", "PIP_NO_BUILD_ISOLATION=0"})
+	if y.terminal != nil {
+		y.terminal.close() // It has the old environment.
+		y.terminal = nil
+	}
+	y.command(fmt.Sprintf("%q -m venv --system-site-packages --without-pip %q", servers.Python(y.t), venv), nil)
+	for name, module := range map[string]string{"pip": "pip", "pytest": "pytest", "django-admin": "django"} {
+		script := fmt.Sprintf("#!/bin/sh\nexec python -m %s \"$@\"\n", module)
+		if err := os.WriteFile(filepath.Join(venv, "bin", name), []byte(script), 0o755); err != nil {
+			y.t.Fatal(err)
+		}
+	}
+	y.command(fmt.Sprintf("pip install --quiet %q", filepath.Join(servers.Checkout(y.t), "client", "python")), nil)
+}
+
+func useTypeScriptLibrary(y *session) { servers.LinkNodeModules(y.t, y.dir) }
 
 // startOtherBroker starts the broker from which a page imports.
 func startOtherBroker(y *session) {

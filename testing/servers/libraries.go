@@ -38,6 +38,24 @@ func TypeScriptLibrary(t testing.TB) (dir string) {
 	return dir
 }
 
+// LinkNodeModules makes the TypeScript library and its development dependencies available to the
+// programs in dir.
+func LinkNodeModules(t testing.TB, dir string) {
+	t.Helper()
+	const script = `mkdir -p node_modules/{.bin,triagemq}
+cd node_modules
+ln -s "$0"/node_modules/* .
+ln -s "$0"/node_modules/.bin/* .bin
+cp -R "$0"/{package.json,dist} triagemq
+chmod +x triagemq/dist/esm/bin.js
+ln -s ../triagemq/dist/esm/bin.js .bin/triagemq-worker`
+	link := exec.Command("bash", "-ec", script, TypeScriptLibrary(t))
+	link.Dir = dir
+	if output, err := link.CombinedOutput(); err != nil {
+		t.Fatalf("linking the modules: %v\n%s", err, output)
+	}
+}
+
 var buildTypeScript = sync.OnceValue(func() error {
 	root, err := findCheckout()
 	if err != nil {

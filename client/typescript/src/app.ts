@@ -16,6 +16,7 @@ import { check, checkOptions, millis, ofType, type Rules, shortText } from './op
 import { type QueueOptions, type QueueSettings, settingsOf } from './queue.js'
 import { AmqpSender } from './sender.js'
 import { type ConnectionOptions, checkConnectionOptions, connectionRules } from './settings.js'
+import { Superseded } from './superseded.js'
 import { Worker, type WorkerOptions } from './worker.js'
 
 export interface AppOptions extends ConnectionOptions {
@@ -63,8 +64,9 @@ export class App extends Client {
   readonly handlers = new Map<string, Map<string, Registration>>()
   readonly queues = new Map<string, QueueSettings>()
   readonly schedules = new Map<string, Schedule>()
-  /** The IDs of the clusters that a standby site has replaced, which no connection may use. */
-  readonly superseded = new Set<string>()
+  /** The workers that are running. */
+  readonly workers = new Set<Worker>()
+  readonly superseded = new Superseded()
   /** A change applies to new workers, and to enqueues after `close()`. */
   connection: ConnectionOptions
   logger: Logger

@@ -114,8 +114,8 @@ export class Attempt implements Job {
     this.#host = host
   }
 
-  get timeout(): number | undefined {
-    return this.#registration?.options.timeout
+  get options(): HandlerOptions {
+    return this.#registration?.options ?? {}
   }
 
   get lastAttempt(): boolean {
@@ -203,7 +203,7 @@ export class Attempt implements Job {
   }
 
   get #maxAttempts(): number {
-    return this.#registration?.options.attempts ?? Number.POSITIVE_INFINITY
+    return this.options.attempts ?? Number.POSITIVE_INFINITY
   }
 
   #call(registration: Registration, args: object, position: number): unknown {
@@ -214,15 +214,15 @@ export class Attempt implements Job {
   }
 
   #startTimer(): ReturnType<typeof setInterval> | undefined {
-    if (this.timeout === undefined) return undefined
-    this.#deadline = performance.now() + this.timeout
+    if (this.options.timeout === undefined) return undefined
+    this.#deadline = performance.now() + this.options.timeout
     // A timer can fire a millisecond early, and cannot wait longer than 24 days.
-    return setInterval(() => this.#checkDeadline(), Math.min(this.timeout + 2, 60_000))
+    return setInterval(() => this.#checkDeadline(), Math.min(this.options.timeout + 2, 60_000))
   }
 
   #checkDeadline(): void {
     if (this.#abortReason || performance.now() < this.#deadline) return
-    this.abort(timedOut(this.timeout))
+    this.abort(timedOut(this.options.timeout))
   }
 
   #throwIfAborted(): void {
@@ -246,7 +246,7 @@ export class Attempt implements Job {
     if (error instanceof Reject) return rejected(error)
     if (reason && error !== reason && !(error instanceof RetryAfter)) {
       // The handler's error is a consequence of the timeout, and shows where it was waiting.
-      return this.failure(timedOut(this.timeout, { cause: error }))
+      return this.failure(timedOut(this.options.timeout, { cause: error }))
     }
     return this.failure(error)
   }
@@ -256,7 +256,7 @@ export class Attempt implements Job {
     if (this.attempt >= this.#maxAttempts) return rejected(error)
     const failed = { kind: 'failed', error, report: describeError(error) } as const
     if (error instanceof RetryAfter) return { ...failed, delay: error.delay, exact: true }
-    const backoff = this.#registration?.options.backoff
+    const backoff = this.options.backoff
     const fallback = { ...failed, delay: delayAfter(DEFAULT_BACKOFF, this.attempt), exact: false }
     if (backoff === undefined) return fallback
     try {

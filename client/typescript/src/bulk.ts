@@ -1,5 +1,6 @@
 import type { PreparedJob } from './definition.js'
 import { BulkError, type BulkOutcome, messageOf, NotSent, TriageMQError } from './errors.js'
+import { Latch } from './latch.js'
 
 export type Jobs<Result = unknown> =
   | Iterable<PreparedJob<Result>>
@@ -21,8 +22,7 @@ export async function sendAll(
   let unconfirmed = 0
   let characters = 0
   let skipped: NotSent | undefined
-  let wake = () => {}
-  const nextOutcome = () => new Promise<void>((resolve) => (wake = resolve))
+  const confirmed = new Latch()
 
   async function track(outcome: BulkOutcome): Promise<void> {
     const size = outcome.job.body.length
@@ -38,7 +38,7 @@ export async function sendAll(
     }
     unconfirmed--
     characters -= size
-    wake()
+    confirmed.wake()
   }
 
   let inputFailure: { error: unknown } | undefined
@@ -49,13 +49,13 @@ export async function sendAll(
       outcomes.push(outcome)
       if (!skipped) void track(outcome)
       while (unconfirmed >= MAX_UNCONFIRMED_JOBS || characters >= MAX_UNCONFIRMED_CHARACTERS) {
-        await nextOutcome()
+        await confirmed.wait()
       }
     }
   } catch (error) {
     inputFailure = { error }
   }
-  while (unconfirmed > 0) await nextOutcome()
+  while (unconfirmed > 0) await confirmed.wait()
 
   const failure = inputFailure ?? outcomes.find((outcome) => outcome.error)
   if (!failure) return outcomes

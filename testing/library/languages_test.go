@@ -16,6 +16,7 @@ import (
 // languages has a row for each library.
 var languages = []language{
 	{name: "go", command: goDriver},
+	{name: "typescript", command: nodeDriver("tsdriver/driver.mjs")},
 }
 
 // language describes the driver of one library.

@@ -1,5 +1,6 @@
 """A real node for tests, which runs as a child process."""
 
+import base64
 import json
 import os
 import select
@@ -7,8 +8,10 @@ import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
+from http.client import HTTPConnection
+from urllib.parse import urlsplit
 
 _STOP_TIMEOUT_SECONDS = 30
 
@@ -22,6 +25,27 @@ class Node:
 
     http: str
     """The address of the web UI and the HTTP API."""
+
+    @contextmanager
+    def virtual_host(self) -> Iterator[str]:
+        """Yields the URL of a new virtual host, in which a test sees no other test's queues."""
+        name = f"test-{os.urandom(8).hex()}"
+        self._request("PUT", f"vhosts/{name}", {})
+        try:
+            rights = {"configure": ".*", "write": ".*", "read": ".*"}
+            self._request("PUT", f"permissions/{name}/guest", rights)
+            yield f"{self.url.rstrip('/')}/{name}"
+        finally:
+            self._request("DELETE", f"vhosts/{name}", {})
+
+    def _request(self, method: str, path: str, body: object) -> None:
+        login = base64.b64encode(b"guest:guest").decode()
+        headers = {"Authorization": f"Basic {login}", "Content-Type": "application/json"}
+        with closing(HTTPConnection(urlsplit(self.http).netloc, timeout=30)) as connection:
+            connection.request(method, f"/api/{path}", json.dumps(body), headers)
+            response = connection.getresponse()
+            if response.status >= 300:
+                raise RuntimeError(f"{method} /api/{path} has failed: {response.read()!r}")
 
 
 @contextmanager

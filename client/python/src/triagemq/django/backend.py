@@ -1,0 +1,155 @@
+"""The back end that the setting TASKS names."""
+
+import threading
+from collections.abc import Sequence
+from typing import Any
+
+from django.conf import settings
+from django.core.exceptions import ImproperlyConfigured
+from django.db import DEFAULT_DB_ALIAS, transaction
+from django.tasks import (
+    DEFAULT_TASK_BACKEND_ALIAS,
+    Task,
+    TaskResult,
+    TaskResultStatus,
+    task_backends,
+)
+from django.tasks.backends.base import BaseTaskBackend
+from django.tasks.base import TASK_MIN_PRIORITY
+from django.tasks.exceptions import TaskResultDoesNotExist
+from django.tasks.signals import task_enqueued
+from django.utils import timezone
+
+from ..app import App
+from ..errors import JobNotFound, Refused
+from ..job import Job
+from ..sender import Status
+from . import tasks
+from .database import DatabaseConnections
+
+_APP_OPTIONS = {"url", "token", "ssl_context", "enqueue_timeout"}
+_HANDLER_OPTIONS = {"attempts", "backoff", "timeout"}
+_OPTIONS = _APP_OPTIONS | _HANDLER_OPTIONS | {"on_commit", "imports"}
+
+# Django creates a back end for each thread. Those with the same settings share an App, and so a
+# connection, and they share the tasks that have been declared.
+_shared_lock = threading.Lock()
+_shared: list[tuple[str, dict[str, Any], App, dict[str, Task]]] = []
+
+
+def get_app(alias: str = DEFAULT_TASK_BACKEND_ALIAS) -> App:
+    """Returns the App of a back end. The worker also runs the jobs that you define on it."""
+    backend = task_backends[alias]
+    if not isinstance(backend, Backend):
+        raise ImproperlyConfigured(f'TASKS["{alias}"]["BACKEND"] must be "triagemq.django.Backend"')
+    return backend.app
+
+
+class Backend(BaseTaskBackend):  # type: ignore[misc]
+    """Sends each task as a job whose type is the task's module path."""
+
+    supports_defer = True
+    supports_async_task = True
+    supports_get_result = True
+    supports_priority = True
+
+    def __init__(self, alias: str, params: dict[str, Any]) -> None:
+        super().__init__(alias, params)
+        _check_settings(alias, params)
+        self.app, self._tasks = _share(alias, params)
+
+    def validate_task(self, task: Task) -> None:
+        super().validate_task(task)
+        self.declare(task)  # Django calls this method whenever a Task is created.
+
+    def declare(self, task: Task) -> None:
+        """Adds a handler for the task. A worker never imports a function that a job names."""
+
+        def handle(job: Job, /, **arguments: Any) -> Any:
+            return tasks.run(task.using(queue_name=job.queue, backend=self.alias), job, arguments)
+
+        with _shared_lock:
+            if task.module_path in self._tasks:
+                return
+            options = {name: self.options[name] for name in self.options.keys() & _HANDLER_OPTIONS}
+            for queue in sorted(self.queues):
+                self.app.job(task.module_path, queue=queue, **options)(handle)
+            self._tasks[task.module_path] = task
+
+    def enqueue(self, task: Task, args: Sequence[Any], kwargs: dict[str, Any]) -> TaskResult:
+        self.validate_task(task)
+        result = tasks.new_result(task, "", args, kwargs)
+        run_at = task.run_after
+        if run_at is not None and timezone.is_naive(run_at):  # USE_TZ is off.
+            run_at = timezone.make_aware(run_at, timezone.get_default_timezone())
+        priority = int(task.priority) - TASK_MIN_PRIORITY
+        definition = self.app.remote(task.module_path, queue=task.queue_name, priority=priority)
+        arguments = tasks.name_arguments(task, result.args, result.kwargs)
+        job = definition.using(run_at=run_at).prepare(**arguments)
+        tasks.update(result, id=job.id)
+
+        def send() -> None:
+            self.app.enqueue(job)
+            tasks.update(result, enqueued_at=timezone.now())
+            task_enqueued.send(type(self), task_result=result)
+
+        if database := self.options.get("on_commit"):
+            transaction.on_commit(send, using=DEFAULT_DB_ALIAS if database is True else database)
+        else:
+            send()
+        return result
+
+    def get_result(self, result_id: str) -> TaskResult:
+        status = self._find(result_id)
+        if status is None or status.type not in self._tasks:
+            raise TaskResultDoesNotExist(result_id)
+        task = self._tasks[status.type].using(queue_name=status.queue, backend=self.alias)
+        result = tasks.result_from_status(task, status)
+        if result.status == TaskResultStatus.SUCCESSFUL:
+            tasks.update(result, _return_value=self.app.ref(status.queue, status.id).result(0))
+        return result
+
+    def _find(self, job_id: str) -> Status | None:
+        if not 0 < len(job_id.encode()) <= 255:
+            return None
+        unrecorded = None
+        for queue in sorted(self.queues):
+            try:
+                status = self.app.ref(queue, job_id).status()
+            except JobNotFound:
+                continue
+            if status.type:
+                return status
+            unrecorded = queue
+        if unrecorded:
+            raise Refused(f"queue {unrecorded!r} keeps no job records, so the result is not known")
+        return None
+
+
+def _check_settings(alias: str, params: dict[str, Any]) -> None:
+    where, options = f'TASKS["{alias}"]', params.get("OPTIONS", {})
+    for name in params.keys() - {"BACKEND", "QUEUES", "OPTIONS"}:
+        raise ImproperlyConfigured(f"{where} has the unknown key {name!r}")
+    for name in options.keys() - _OPTIONS:
+        known = ", ".join(sorted(_OPTIONS))
+        raise ImproperlyConfigured(f"{where} has the unknown option {name!r}; use one of {known}")
+    queues = params.get("QUEUES", ["default"])
+    if not queues or isinstance(queues, str):
+        raise ImproperlyConfigured(f"{where}: QUEUES must list the queues that workers consume")
+    if isinstance(options.get("imports"), str):
+        raise ImproperlyConfigured(f"{where}: imports must be a list of modules")
+    if options.get("on_commit", False) not in (True, False, *settings.DATABASES):
+        raise ImproperlyConfigured(f"{where}: on_commit must be True or the alias of a database")
+
+
+def _share(alias: str, params: dict[str, Any]) -> tuple[App, dict[str, Task]]:
+    options = params.get("OPTIONS", {})
+    with _shared_lock:
+        for known_alias, known_params, app, declared in _shared:
+            if (known_alias, known_params) == (alias, params):
+                return app, declared
+        app = App(**{name: options[name] for name in options.keys() & _APP_OPTIONS})
+        app.use(DatabaseConnections())
+        declared = {}
+        _shared.append((alias, params, app, declared))
+        return app, declared

@@ -1,0 +1,43 @@
+from django.db import transaction
+from django.tasks import task
+
+
+class OutOfStock(Exception):
+    pass
+
+
+@task
+def add(a, b=0, *, job=0):
+    return a + b + job
+
+
+@task(queue_name="mail")
+async def greet(name):
+    return f"Hello, {name}"
+
+
+@task
+def variadic(first, /, *args, **kwargs):
+    return [first, args, kwargs]
+
+
+@task
+@transaction.atomic
+def decorated(n):
+    return n
+
+
+@task(takes_context=True)
+def flaky(context, succeed_at):
+    if context.attempt < succeed_at:
+        raise OutOfStock("no\nstock")
+    return [context.attempt, context.task_result.id, context.task_result.task.queue_name]
+
+
+@task
+def unencodable():
+    return object()
+
+
+def undeclared():
+    raise AssertionError("this function is not a task")

@@ -1,0 +1,249 @@
+import asyncio
+import copy
+import importlib
+import signal
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime
+from pathlib import Path
+
+import django
+import pytest
+from django.conf import settings
+from django.core.exceptions import ImproperlyConfigured
+from django.core.management import CommandError, call_command
+from django.db import connection, transaction
+from django.tasks import signals, task_backends
+from django.tasks.exceptions import TaskResultDoesNotExist
+from django.test import override_settings
+from worker_process import environment, read_until, worker_process
+
+from triagemq import App, InvalidJob, Refused, Reject
+from triagemq.django import get_app
+from triagemq.testing import Recorder, connect, run_worker
+
+PROJECT = Path(__file__).parent / "django_project"
+
+
+@pytest.fixture(scope="module", autouse=True)
+def tasks(tmp_path_factory):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.syspath_prepend(PROJECT)
+        patch.setenv("DJANGO_SETTINGS_MODULE", "store.settings")
+        patch.setenv("DATABASE", str(tmp_path_factory.mktemp("django") / "store.sqlite3"))
+        django.setup()
+        yield importlib.import_module("store.tasks")
+        connection.close()
+
+
+@pytest.fixture
+def queries():
+    module = importlib.import_module("store.jobs.queries")
+    module.used.clear()
+    return module
+
+
+@pytest.fixture
+def recorder():
+    with Recorder(get_app()) as recording:
+        yield recording
+
+
+@pytest.fixture
+def url(node):
+    with node.virtual_host() as own:
+        yield own
+
+
+@pytest.fixture
+def heard():
+    events = []
+
+    def receive(signal, task_result, **_):
+        events.append((names[signal], task_result.status))
+
+    names = {getattr(signals, f"task_{n}"): n for n in ("enqueued", "started", "finished")}
+    for each in names:
+        each.connect(receive)
+    yield events
+    for each in names:
+        each.disconnect(receive)
+
+
+def changed_settings(**changes):
+    backends = copy.deepcopy(settings.TASKS)
+    backends["default"] |= changes
+    return override_settings(TASKS=backends)
+
+
+def finished(result):
+    get_app().ref(result.task.queue_name, result.id).wait(30)
+    result.refresh()
+    return result
+
+
+def test_a_task_becomes_a_job(tasks, recorder):
+    when = datetime(2040, 1, 1, tzinfo=UTC)
+    result = tasks.add.using(priority=-100, queue_name="mail", run_after=when).enqueue(1, b=2)
+    tasks.add.using(priority=100).enqueue(1)
+    first, second = recorder.enqueued
+    assert (first.type, first.queue, first.id) == ("store.tasks.add", "mail", result.id)
+    assert (first.args, first.options["run_at"]) == ({"a": 1, "b": 2}, when)
+    assert (first.priority, second.priority) == (0, 200)
+    assert (result.status, result.args, result.kwargs) == ("READY", [1], {"b": 2})
+    assert result.enqueued_at is not None
+
+
+def test_a_naive_time_is_in_the_projects_zone(tasks, recorder):
+    with override_settings(USE_TZ=False, TIME_ZONE="Asia/Tokyo"):
+        tasks.add.using(run_after=datetime(2040, 1, 1, 9)).enqueue(1)
+    assert recorder.enqueued[0].options["run_at"] == datetime(2040, 1, 1, tzinfo=UTC)
+
+
+def test_all_kinds_of_parameters_work(tasks, recorder):
+    results = [
+        tasks.add.enqueue(1, 2, job=3),
+        tasks.variadic.enqueue(1, 2, first=3, args=4),
+        tasks.decorated.enqueue(5),
+        asyncio.run(tasks.greet.aenqueue("Ada")),
+    ]
+    recorder.drain()
+    values = [get_app().ref(result.task.queue_name, result.id).result() for result in results]
+    assert values == [6, [1, [2], {"first": 3, "args": 4}], 5, "Hello, Ada"]
+
+
+def test_refresh_works_after_a_drain(tasks, recorder):
+    result = tasks.greet.enqueue("Ada")
+    recorder.drain()
+    result.refresh()
+    assert result.return_value == "Hello, Ada"
+
+
+def test_wrong_arguments_are_refused(tasks, recorder, heard):
+    with pytest.raises(InvalidJob, match="store.tasks.add.*'c'"):
+        tasks.add.enqueue(1, c=2)
+    with pytest.raises(InvalidJob, match=r"named \*"):
+        tasks.variadic.enqueue(1, **{"*": 2})
+    assert recorder.enqueued == heard == []
+
+
+def test_a_result_that_cannot_be_encoded_is_not_retried(tasks, recorder, heard):
+    tasks.unencodable.enqueue()
+    with pytest.raises(Reject, match="cannot be encoded"):
+        recorder.drain()
+    assert heard[-1] == ("finished", "FAILED")
+
+
+def test_on_commit_waits_for_the_commit(tasks, heard):
+    with changed_settings(OPTIONS={"on_commit": True}), Recorder(get_app()) as recorder:
+        with pytest.raises(KeyError), transaction.atomic():
+            tasks.add.enqueue(1)
+            raise KeyError
+        with transaction.atomic():
+            result = tasks.add.enqueue(2)
+            with pytest.raises(InvalidJob):
+                tasks.add.enqueue(float("nan"))
+            assert recorder.enqueued == heard == []
+    assert [job.id for job in recorder.enqueued] == [result.id]
+    assert heard == [("enqueued", "READY")]
+
+
+def test_a_failed_task_is_retried_with_signals(tasks, url, heard):
+    with connect(get_app(), url):
+        result = tasks.flaky.using(queue_name="mail").enqueue(2)
+        result.refresh()
+        assert (result.status, result.attempts) == ("READY", 0)
+    with run_worker(get_app(), url):
+        assert finished(result).return_value == [2, result.id, "mail"]
+        assert tasks.flaky.get_result(result.id).attempts == 2
+    assert result.enqueued_at is None  # The broker does not return it.
+    assert heard == [
+        ("enqueued", "READY"),
+        *[("started", "RUNNING"), ("finished", "READY")],
+        *[("started", "RUNNING"), ("finished", "SUCCESSFUL")],
+    ]
+
+
+def test_a_task_without_attempts_has_failed(tasks, url, heard):
+    with run_worker(get_app(), url):
+        result = finished(tasks.flaky.enqueue(3))
+        builtin = finished(tasks.add.enqueue(1, "a"))
+    assert (result.status, result.attempts) == ("FAILED", 2)
+    assert result.errors[-1].exception_class is tasks.OutOfStock
+    assert "raise OutOfStock" in result.errors[-1].traceback
+    assert builtin.errors[-1].exception_class is TypeError
+    assert heard.count(("finished", "FAILED")) == 2
+
+
+def test_get_result_knows_only_tasks(tasks, url):
+    with connect(get_app(), url):
+        other = get_app().remote("store.tasks.undeclared").enqueue()
+        for result_id in (other.id, "missing", "", "x" * 256):
+            with pytest.raises(TaskResultDoesNotExist):
+                tasks.add.get_result(result_id)
+
+
+def test_get_result_does_not_guess_without_records(tasks, url):
+    with changed_settings(QUEUES=["default"]), connect(get_app(), url):
+        get_app().queue("default", records=False)
+        tasks.add.enqueue(1)
+        with pytest.raises(Refused, match="no job records"):
+            tasks.add.get_result("missing")
+
+
+def test_jobs_close_their_database_connections(queries, url):
+    with run_worker(get_app(), url):
+        for job in (queries.plain, queries.asynchronous):
+            assert job.enqueue().result(30) == "queried"
+            assert queries.used[-1].connection is None
+
+
+def test_a_drain_leaves_the_tests_transaction_open(queries, recorder):
+    with transaction.atomic():
+        queries.plain.enqueue()
+        recorder.drain()
+        assert queries.query() == "queried"
+
+
+def test_threads_share_one_app():
+    with ThreadPoolExecutor(1) as thread:
+        backend = thread.submit(lambda: task_backends["default"]).result()
+    assert backend is not task_backends["default"]
+    assert backend.app is get_app()
+
+
+@pytest.mark.parametrize(
+    ("changes", "message"),
+    [
+        ({"OPTIONS": {"atempts": 1}}, "unknown option 'atempts'"),
+        ({"URL": "amqp://"}, "unknown key 'URL'"),
+        ({"QUEUES": []}, "QUEUES must list"),
+        ({"QUEUES": "mail"}, "QUEUES must list"),
+        ({"OPTIONS": {"imports": "store.listed"}}, "imports must be a list"),
+        ({"OPTIONS": {"on_commit": "other"}}, "on_commit must be"),
+    ],
+)
+def test_invalid_settings_are_refused(changes, message):
+    with changed_settings(**changes), pytest.raises(ImproperlyConfigured, match=message):
+        get_app()
+
+
+def test_the_command_refuses_another_back_end():
+    with pytest.raises(CommandError, match='"immediate".*must be "triagemq.django.Backend"'):
+        call_command("triagemq_worker", "--backend", "immediate")
+
+
+def test_the_command_discovers_tasks_and_runs_nothing_else(url):
+    expected = {
+        "store.urls.in_urls": "urls",
+        "store.listed.elsewhere": "listed",
+        "async-query": "queried",
+    }
+    arguments = ["-m", "django", "triagemq_worker"]
+    with worker_process(arguments, PROJECT, environment(url)) as process, App(url) as app:
+        assert read_until(process, "jobs at a time")["message"].endswith("default, mail")
+        assert {name: app.remote(name).enqueue().result(30) for name in expected} == expected
+        assert app.remote("store.tasks.add").enqueue(a=1).result(30) == 1
+        app.remote("store.tasks.undeclared").enqueue()
+        read_until(process, "no handler for the job type 'store.tasks.undeclared'")
+        process.send_signal(signal.SIGTERM)
+        assert process.wait(60) == 0

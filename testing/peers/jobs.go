@@ -43,6 +43,7 @@ type contender struct {
 type jobRatio struct {
 	figure    string
 	of, to    contender
+	isPaired  bool    // the divisor is the bareEnqueueTime of the first contender instead
 	targetMin float64 // zero if there is none
 	targetMax float64 // zero if there is none
 }
@@ -62,7 +63,7 @@ func typeScriptJobs() jobLanguage {
 			{figure: jobRate, of: ours, to: peer, targetMin: 2.5},
 			{figure: jobRate, of: oursKeeping, to: peerKeeping},
 			{figure: jobRate, of: bare, to: peer},
-			{figure: enqueueTime, of: ours, to: bare, targetMax: 1.3},
+			{figure: enqueueTime, of: ours, isPaired: true, targetMax: 1.3},
 			{figure: enqueueTime, of: ours, to: peer},
 		},
 	}
@@ -80,7 +81,7 @@ func pythonJobs() jobLanguage {
 			{figure: jobRate, of: ours, to: peer, targetMin: 3},
 			{figure: jobRate, of: oursKeeping, to: peer},
 			{figure: jobRate, of: bare, to: peer},
-			{figure: enqueueTime, of: ours, to: bare, targetMax: 1.3},
+			{figure: enqueueTime, of: ours, isPaired: true, targetMax: 1.3},
 			{figure: enqueueTime, of: ours, to: peer},
 		},
 	}
@@ -97,7 +98,7 @@ func parseJobPlan(args []string) (*jobPlan, error) {
 	fs.IntVar(&p.rounds, "rounds", 3, "`number` of rounds; the clients use another node in each")
 	fs.IntVar(&node.jobs, "typescript-jobs", node.jobs, "`number` of jobs for each Node.js worker")
 	fs.IntVar(&python.jobs, "python-jobs", python.jobs, "`number` of jobs for each Python worker")
-	fs.IntVar(&p.singles, "singles", 1000, "`number` of those jobs that are enqueued one at a time")
+	fs.IntVar(&p.singles, "singles", 2000, "`number` of those jobs that are enqueued one at a time")
 	fs.IntVar(&p.memoryJobs, "memory", 0, "instead of the rates, measure the memory of each worker over this `number` of jobs")
 	if err := fs.Parse(args); err != nil {
 		return nil, err
@@ -109,8 +110,8 @@ func parseJobPlan(args []string) (*jobPlan, error) {
 	switch {
 	case fs.NArg() > 0:
 		return nil, fmt.Errorf("unexpected argument %q", fs.Arg(0))
-	case p.rounds < 1 || p.singles < 10:
-		return nil, errors.New("-rounds must be at least 1, and -singles at least 10")
+	case p.rounds < 1 || p.singles < 100:
+		return nil, errors.New("-rounds must be at least 1, and -singles at least 100")
 	case min(node.jobs, python.jobs) < p.singles:
 		return nil, fmt.Errorf("each number of jobs must be at least -singles, which is %d", p.singles)
 	}

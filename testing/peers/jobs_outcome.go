@@ -14,6 +14,9 @@ const (
 	workerCPUTime = "Worker's CPU time per job (µs)"
 	serverCPUTime = "Servers' CPU time per job (µs)"
 	enqueueTime   = "Single enqueue (µs)"
+	// bareEnqueueTime is measured in the same process as the contender's enqueueTime, and in turns
+	// with it. The times of separate trials differ too much for a ratio that is close to 1.
+	bareEnqueueTime = "the bare transport in the same process"
 )
 
 // warmUpPercent is the share of the jobs, and of the single enqueues, that is not measured.
@@ -40,6 +43,9 @@ func (o jobOutcome) figures() map[string]float64 {
 	found := map[string]float64{
 		jobRate:     float64(len(runs)-1) / (ended - began),
 		enqueueTime: 1000 * bench.Sorted(enqueues).Median(),
+	}
+	if len(o.BareMillis) > 0 {
+		found[bareEnqueueTime] = 1000 * bench.Sorted(afterWarmUp(o.BareMillis)).Median()
 	}
 	isOutside := func(s jobSample) bool { return s.at < began || s.at > ended }
 	samples := slices.DeleteFunc(slices.Clone(o.samples), isOutside)

@@ -46,9 +46,13 @@ func (t *jobTable) String() string {
 	}
 	b.WriteString("\n| Figure | Compared | Ratio within a round | Target |\n|---|---|---:|---|\n")
 	for _, r := range l.ratios {
-		ratios := t.figures[jobCell{r.of.title, r.figure}].over(t.figures[jobCell{r.to.title, r.figure}])
+		divisor, divisorTitle := jobCell{r.to.title, r.figure}, r.to.title
+		if r.isPaired {
+			divisor, divisorTitle = jobCell{r.of.title, bareEnqueueTime}, bareEnqueueTime
+		}
+		ratios := t.figures[jobCell{r.of.title, r.figure}].over(t.figures[divisor])
 		if len(ratios) > 0 {
-			fmt.Fprintf(&b, "| %s | %s / %s | %s | %s |\n", r.figure, r.of.title, r.to.title, spread(ratios), r.verdict(ratios.median()))
+			fmt.Fprintf(&b, "| %s | %s / %s | %s | %s |\n", r.figure, r.of.title, divisorTitle, spread(ratios), r.verdict(ratios.median()))
 		}
 	}
 	return b.String()

@@ -57,7 +57,7 @@ func TestLedgerFindsMissingAndRepeatedJobs(t *testing.T) {
 // slowStart has ten jobs. The first two are slow, and the others take half a second each.
 func slowStart() jobOutcome {
 	return jobOutcome{
-		filledQueue: filledQueue{EnqueueMillis: []float64{90, 1, 2, 4, 9}},
+		filledQueue: filledQueue{EnqueueMillis: []float64{90, 1, 2, 4, 9}, BareMillis: []float64{90, 1, 1, 3, 3}},
 		runs:        []float64{1, 50, 100, 100.5, 101, 101.5, 102, 102.5, 103, 103.5},
 		samples: []jobSample{
 			{at: 60, residentBytes: 9},
@@ -70,7 +70,7 @@ func slowStart() jobOutcome {
 
 func TestJobFiguresLeaveOutTheWarmUp(t *testing.T) {
 	o := slowStart()
-	want := map[string]float64{jobRate: 2, enqueueTime: 3000, workerCPUTime: 1000, serverCPUTime: 2000}
+	want := map[string]float64{jobRate: 2, enqueueTime: 3000, bareEnqueueTime: 2000, workerCPUTime: 1000, serverCPUTime: 2000}
 	if got := o.figures(); !maps.Equal(got, want) {
 		t.Errorf("figures() = %v, want %v", got, want)
 	}
@@ -85,14 +85,14 @@ func TestJobFiguresLeaveOutTheWarmUp(t *testing.T) {
 
 func TestJobTableJudgesTheMedianRatio(t *testing.T) {
 	table := jobTable{language: typeScriptJobs(), figures: map[jobCell]series{
-		{"TriageMQ", jobRate}:          {0: 200, 1: 600, 2: 260},
-		{"BullMQ", jobRate}:            {0: 100, 1: 200, 2: 100},
-		{"TriageMQ", enqueueTime}:      {0: 140},
-		{"amqplib alone", enqueueTime}: {0: 100},
+		{"TriageMQ", jobRate}:         {0: 200, 1: 600, 2: 260},
+		{"BullMQ", jobRate}:           {0: 100, 1: 200, 2: 100},
+		{"TriageMQ", enqueueTime}:     {0: 140},
+		{"TriageMQ", bareEnqueueTime}: {0: 100},
 	}}
 	for _, want := range []string{
 		"| TriageMQ / BullMQ | 2.60 ×; 2.00 to 3.00 | At least 2.5: met |",
-		"| TriageMQ / amqplib alone | 1.40 × | At most 1.3: **missed** |",
+		"| TriageMQ / the bare transport in the same process | 1.40 × | At most 1.3: **missed** |",
 	} {
 		if !strings.Contains(table.String(), want) {
 			t.Errorf("the table lacks %q:\n%s", want, &table)
@@ -138,7 +138,7 @@ func TestJobFlags(t *testing.T) {
 	for args, want := range map[string]string{
 		"python":           "unexpected argument",
 		"-rounds 0":        "-rounds must be at least 1",
-		"-singles 9":       "-singles at least 10",
+		"-singles 99":      "-singles at least 100",
 		"-python-jobs 999": "must be at least -singles",
 		"-memory -1":       "must be at least -singles",
 		"-languages ruby":  `-languages: unknown name "ruby"`,

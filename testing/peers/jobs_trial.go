@@ -49,7 +49,9 @@ type jobSettings struct {
 type filledQueue struct {
 	Versions      string    `json:"versions"`
 	EnqueueMillis []float64 `json:"enqueue_millis"` // of each single enqueue
-	LastID        string    `json:"last_id"`
+	// BareMillis has the times of the bare transport, if it took turns with the contender.
+	BareMillis []float64 `json:"bare_millis"`
+	LastID     string    `json:"last_id"`
 }
 
 func (t jobTrial) run(ctx context.Context) (outcome jobOutcome, err error) {

@@ -1,6 +1,6 @@
 // amqplib without a job library. It shows the highest rate that a library on it could reach.
-import { randomUUID } from 'node:crypto'
 import amqp from 'amqplib'
+import { bareEnqueuer } from './amqplib-enqueue.js'
 import { fill, isWorker, record, settings, versionOf } from './workload.js'
 
 const connection = await amqp.connect(settings.url, { noDelay: true })
@@ -13,14 +13,7 @@ if (isWorker) {
     channel.ack(message)
   })
 } else {
-  const channel = await connection.createConfirmChannel()
-  const enqueueOne = (args) =>
-    new Promise((resolve, reject) => {
-      const messageId = randomUUID()
-      const options = { messageId, type: 'mail.send', persistent: true }
-      const onConfirm = (error) => (error ? reject(error) : resolve(messageId))
-      channel.sendToQueue(settings.queue, Buffer.from(JSON.stringify(args)), options, onConfirm)
-    })
+  const enqueueOne = await bareEnqueuer(connection)
   await fill({
     versions: `amqplib ${versionOf('amqplib')}`,
     enqueueMany: (all) => Promise.all(all.map(enqueueOne)),

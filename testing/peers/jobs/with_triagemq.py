@@ -2,6 +2,7 @@
 
 import platform
 
+from pika_enqueue import bare_enqueuer, connect
 from workload import fill, is_worker, record, settings
 
 import triagemq
@@ -18,9 +19,12 @@ def send_mail(*, n, to, subject, template, locale, order, items, total, is_gift)
 if is_worker:
     triagemq.Worker(app, concurrency=settings.slots).run()
 else:
+    connection = connect()
     fill(
         versions=f"Python {platform.python_version()}",
         enqueue_many=lambda many: app.enqueue_many(send_mail.prepare(**each) for each in many),
         enqueue_one=lambda arguments: send_mail.enqueue(**arguments).id,
+        enqueue_bare=bare_enqueuer(connection),
     )
+    connection.close()
     app.close()

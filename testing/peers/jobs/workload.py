@@ -11,6 +11,7 @@ import time
 from types import SimpleNamespace
 
 BULK_SIZE = 1000
+TURN_SIZE = 50
 
 settings = SimpleNamespace(**json.loads(os.environ["JOB_BENCHMARK"]))
 is_worker = sys.argv[1] == "work"
@@ -25,16 +26,22 @@ def record(n):
     ledger[n] = -1.0 if ledger[n] else time.time()
 
 
-def fill(*, versions, enqueue_many, enqueue_one):
-    """Enqueues all jobs, and prints the times of the single enqueues. enqueue_one returns an ID."""
+def fill(*, versions, enqueue_many, enqueue_one, enqueue_bare=None):
+    """Enqueues all jobs, and prints the times of the single enqueues.
+
+    If there is an enqueue_bare, it takes turns with enqueue_one. Both return the job's ID.
+    """
     first_single = settings.jobs - settings.singles
     for first in range(0, first_single, BULK_SIZE):
         numbers = range(first, min(first + BULK_SIZE, first_single))
         enqueue_many([{"n": n, **settings.arguments} for n in numbers])
-    filled = {"versions": versions, "enqueue_millis": []}
-    for n in range(first_single, settings.jobs):
-        arguments = {"n": n, **settings.arguments}
+    filled = {"versions": versions, "enqueue_millis": [], "bare_millis": []}
+    for single in range(settings.singles):
+        is_bare = enqueue_bare and single // TURN_SIZE % 2 == 1
+        enqueue = enqueue_bare if is_bare else enqueue_one
+        arguments = {"n": first_single + single, **settings.arguments}
         began = time.perf_counter()
-        filled["last_id"] = enqueue_one(arguments)
-        filled["enqueue_millis"].append(1000 * (time.perf_counter() - began))
+        filled["last_id"] = enqueue(arguments)
+        millis = 1000 * (time.perf_counter() - began)
+        filled["bare_millis" if is_bare else "enqueue_millis"].append(millis)
     print(json.dumps(filled))

@@ -12,8 +12,10 @@ from worker_process import environment, read_until, worker_process
 from triagemq import App, command
 
 SHOP = """
-import logging, os, threading, triagemq
+import logging.config, os, threading, triagemq
 
+if os.environ.get("CONFIGURE_LOGGING"):
+    logging.config.dictConfig({"version": 1})
 triagemq.command._EXIT_GRACE_SECONDS = 0.2
 app = triagemq.App()
 number = 17
@@ -87,7 +89,7 @@ def health_port(process):
 
 def test_the_worker_runs_jobs_logs_them_and_stops(project, node, queue):
     flags = ["--queue", queue, "--concurrency", "3", "--health", "127.0.0.1:0"]
-    env = environment(node.url, QUEUE=queue)
+    env = environment(node.url, QUEUE=queue, CONFIGURE_LOGGING="1")
     with worker_process(WORKER + flags, project, env) as process, App(node.url) as app:
         port = health_port(process)
         assert read_until(process, "up to 3 jobs")["message"].endswith(f"from: {queue}")

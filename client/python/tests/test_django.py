@@ -8,10 +8,11 @@ from pathlib import Path
 
 import django
 import pytest
+from asgiref.sync import async_to_sync
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import CommandError, call_command
-from django.db import connection, transaction
+from django.db import connection, connections, transaction
 from django.tasks import signals, task_backends
 from django.tasks.exceptions import TaskResultDoesNotExist
 from django.test import override_settings
@@ -174,12 +175,23 @@ def test_a_task_without_attempts_has_failed(tasks, url, heard):
     assert heard.count(("finished", "FAILED")) == 2
 
 
+def test_a_running_task_can_read_its_own_status(tasks, url):
+    with run_worker(get_app(), url):
+        assert finished(tasks.own_status.enqueue()).return_value == "RUNNING"
+
+
 def test_get_result_knows_only_tasks(tasks, url):
     with connect(get_app(), url):
         other = get_app().remote("store.tasks.undeclared").enqueue()
         for result_id in (other.id, "missing", "", "x" * 256):
             with pytest.raises(TaskResultDoesNotExist):
                 tasks.add.get_result(result_id)
+
+
+def test_get_result_finds_a_task_that_this_process_has_not_imported(url):
+    with changed_settings(OPTIONS={"imports": ["store.listed"]}), connect(get_app(), url):
+        ref = get_app().remote("store.listed.elsewhere").enqueue()
+        assert task_backends["default"].get_result(ref.id).task.name == "elsewhere"
 
 
 def test_get_result_does_not_guess_without_records(tasks, url):
@@ -201,6 +213,14 @@ def test_a_drain_leaves_the_tests_transaction_open(queries, recorder):
     with transaction.atomic():
         queries.plain.enqueue()
         recorder.drain()
+        assert queries.query() == "queried"
+
+
+def test_an_async_test_keeps_its_transaction_too(queries, recorder):
+    with transaction.atomic():
+        queries.asynchronous.enqueue()
+        async_to_sync(recorder.adrain)()  # Django runs an async test in this way.
+        assert queries.used == [connections["default"]]
         assert queries.query() == "queried"
 
 
@@ -238,7 +258,7 @@ def test_the_command_discovers_tasks_and_runs_nothing_else(url):
         "store.listed.elsewhere": "listed",
         "async-query": "queried",
     }
-    arguments = ["-m", "django", "triagemq_worker"]
+    arguments = ["-m", "django", "triagemq_worker", "--skip-checks"]
     with worker_process(arguments, PROJECT, environment(url)) as process, App(url) as app:
         assert read_until(process, "jobs at a time")["message"].endswith("default, mail")
         assert {name: app.remote(name).enqueue().result(30) for name in expected} == expected

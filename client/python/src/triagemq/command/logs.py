@@ -34,6 +34,9 @@ def configure(log_format: str | None, level: str | None) -> None:
         handler.setFormatter(_JSONFormatter() if log_format == "json" else text)
         logging.basicConfig(handlers=[handler], level=logging.INFO, force=True)
         logging.captureWarnings(True)
+    # By default, an application's dictConfig disables the loggers that were created before it.
+    for name in ("triagemq", "triagemq.job"):
+        logging.getLogger(name).disabled = False
     if level:
         root.setLevel(level.upper())
         logging.getLogger("triagemq").setLevel(level.upper())

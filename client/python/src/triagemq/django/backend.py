@@ -24,7 +24,7 @@ from ..app import App
 from ..errors import JobNotFound, Refused
 from ..job import Job
 from ..sender import Status
-from . import tasks
+from . import conversion, discovery
 from .database import DatabaseConnections
 
 _APP_OPTIONS = {"url", "token", "ssl_context", "enqueue_timeout"}
@@ -60,13 +60,19 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
 
     def validate_task(self, task: Task) -> None:
         super().validate_task(task)
-        self.declare(task)  # Django calls this method whenever a Task is created.
+        if task.module_path not in self._tasks:
+            self._add_handler(task)  # Django validates every Task that is created.
 
-    def declare(self, task: Task) -> None:
-        """Adds a handler for the task. A worker never imports a function that a job names."""
+    def discover(self) -> None:
+        """Adds the project's tasks. Those of other back ends can get here through `using`."""
+        for task in discovery.find_tasks(self.options.get("imports", [])):
+            self._add_handler(task)
 
+    def _add_handler(self, task: Task) -> None:
         def handle(job: Job, /, **arguments: Any) -> Any:
-            return tasks.run(task.using(queue_name=job.queue, backend=self.alias), job, arguments)
+            return conversion.run(
+                task.using(queue_name=job.queue, backend=self.alias), job, arguments
+            )
 
         with _shared_lock:
             if task.module_path in self._tasks:
@@ -78,19 +84,19 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
 
     def enqueue(self, task: Task, args: Sequence[Any], kwargs: dict[str, Any]) -> TaskResult:
         self.validate_task(task)
-        result = tasks.new_result(task, "", args, kwargs)
+        result = conversion.new_result(task, "", args, kwargs)
         run_at = task.run_after
         if run_at is not None and timezone.is_naive(run_at):  # USE_TZ is off.
             run_at = timezone.make_aware(run_at, timezone.get_default_timezone())
         priority = int(task.priority) - TASK_MIN_PRIORITY
         definition = self.app.remote(task.module_path, queue=task.queue_name, priority=priority)
-        arguments = tasks.name_arguments(task, result.args, result.kwargs)
+        arguments = conversion.name_arguments(task, result.args, result.kwargs)
         job = definition.using(run_at=run_at).prepare(**arguments)
-        tasks.update(result, id=job.id)
+        conversion.update(result, id=job.id)
 
         def send() -> None:
             self.app.enqueue(job)
-            tasks.update(result, enqueued_at=timezone.now())
+            conversion.update(result, enqueued_at=timezone.now())
             task_enqueued.send(type(self), task_result=result)
 
         if database := self.options.get("on_commit"):
@@ -101,12 +107,14 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
 
     def get_result(self, result_id: str) -> TaskResult:
         status = self._find(result_id)
+        if status and status.type not in self._tasks:
+            self.discover()
         if status is None or status.type not in self._tasks:
             raise TaskResultDoesNotExist(result_id)
         task = self._tasks[status.type].using(queue_name=status.queue, backend=self.alias)
-        result = tasks.result_from_status(task, status)
+        result = conversion.result_from_status(task, status)
         if result.status == TaskResultStatus.SUCCESSFUL:
-            tasks.update(result, _return_value=self.app.ref(status.queue, status.id).result(0))
+            conversion.update(result, _return_value=self.app.ref(status.queue, status.id).result(0))
         return result
 
     def _find(self, job_id: str) -> Status | None:

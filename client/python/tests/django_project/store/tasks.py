@@ -34,6 +34,11 @@ def flaky(context, succeed_at):
     return [context.attempt, context.task_result.id, context.task_result.task.queue_name]
 
 
+@task(takes_context=True)
+def own_status(context):
+    return own_status.get_result(context.task_result.id).status
+
+
 @task
 def unencodable():
     return object()

@@ -1,19 +1,14 @@
 """The worker command of a Django project."""
 
 import argparse
-import importlib
 import logging
-import pkgutil
 import sys
-from collections.abc import Iterable
 from typing import Any
 
-from django.apps import apps
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management.base import BaseCommand, CommandError
 from django.db import connections
-from django.tasks import DEFAULT_TASK_BACKEND_ALIAS, Task, task_backends
-from django.utils.module_loading import module_has_submodule
+from django.tasks import DEFAULT_TASK_BACKEND_ALIAS, task_backends
 
 from .... import command
 from ... import get_app
@@ -35,11 +30,7 @@ class Command(BaseCommand):  # type: ignore[misc]
             app = get_app(flags["backend"])
         except ImproperlyConfigured as error:
             raise CommandError(error, returncode=2) from None
-        backend = task_backends[flags["backend"]]
-        # The system checks have imported the URLconf, and so the tasks that the views import.
-        _import_task_modules(backend.options.get("imports", []))
-        for task in _loaded_tasks():  # A caller can send any task here with using(backend=...).
-            backend.declare(task)
+        task_backends[flags["backend"]].discover()
         connections.close_all()  # This thread runs no jobs.
         tasks_log = logging.getLogger("django.tasks")
         if not tasks_log.level and not tasks_log.handlers:
@@ -54,27 +45,3 @@ class Command(BaseCommand):  # type: ignore[misc]
             command.exit_soon(end.code if isinstance(end.code, int) else 1)
             raise
         command.exit_soon(0)
-
-
-def _import_task_modules(further: Iterable[str]) -> None:
-    usual = [
-        f"{config.name}.{name}"
-        for config in apps.get_app_configs()
-        for name in ("tasks", "jobs")
-        if config.label != "triagemq" and module_has_submodule(config.module, name)
-    ]
-    for name in (*usual, *further):
-        _import_package(name)
-
-
-def _import_package(name: str) -> None:
-    module = importlib.import_module(name)
-    for child in pkgutil.iter_modules(getattr(module, "__path__", [])):
-        if not child.name.startswith(("test_", "__")) and child.name not in ("tests", "conftest"):
-            _import_package(f"{name}.{child.name}")
-
-
-def _loaded_tasks() -> list[Task]:
-    modules = list(sys.modules.values())
-    values = [value for module in modules for value in getattr(module, "__dict__", {}).values()]
-    return [value for value in values if issubclass(type(value), Task)]  # Lazy objects stay lazy.

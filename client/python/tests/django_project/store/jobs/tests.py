@@ -1,0 +1,1 @@
+raise AssertionError("the worker must not import an app's tests")

@@ -154,6 +154,8 @@ class Cluster:
         replaced = connection.server.get("supersedes", [])
         self._superseded = list(dict.fromkeys([*self._superseded, *replaced]))[-64:]
         self._leave_if_superseded(connection)
+        if connection.error:
+            raise connection.error
         # From behind a port mapping, a node's own address can lead to an unrelated cluster.
         is_same = self._cluster_id in (connection.server.get("cluster_id", ""), *replaced)
         if not is_same and address not in self.settings.addresses:

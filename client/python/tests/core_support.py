@@ -79,14 +79,12 @@ def take_numbers(url, queue):
     return [args["n"] for _, args in take_all(url, queue)]
 
 
-def run_script(source, url, *args):
+def run_script(source, url, *args, timeout=3 * PATIENCE):
     """Runs a program that uses the library, and returns the finished process."""
     paths = [str(Path(triagemq.__file__).parents[1]), os.environ.get("PYTHONPATH", "")]
     environment = os.environ | {"TRIAGEMQ_AMQP": url, "PYTHONPATH": os.pathsep.join(paths)}
     command = [sys.executable, "-W", "ignore::DeprecationWarning", "-c", source, *args]
-    return subprocess.run(
-        command, env=environment, capture_output=True, text=True, timeout=3 * PATIENCE
-    )
+    return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=timeout)
 
 
 @contextmanager

@@ -45,7 +45,7 @@ def raising(error):
         (ValueError(), {"attempts": 2}, ("dead", 0, False)),
         (RetryAfter(9), {"backoff": 7}, ("retry", 9, True)),
         (RetryAfter(9), {"attempts": 2}, ("dead", 0, False)),
-        (Snooze(9), {"attempts": 2}, ("snooze", 9, False)),
+        (Snooze(9), {"attempts": 2}, ("snooze", 9, True)),
         (Reject(), {}, ("dead", 0, False)),
     ],
 )

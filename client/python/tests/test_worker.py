@@ -221,16 +221,16 @@ def test_an_event_reaches_each_subscriber_even_before_a_worker_has_run(node, app
 
 
 def test_a_worker_saves_and_deletes_schedules(node, app, queue):
-    got = []
-    tick = app.job(queue, queue=queue)(lambda n: got.append(n))
+    got, name = [], f"app:{queue}:tick"
+    tick = app.job("tick", queue=queue)(lambda n: got.append(n))
     app.schedule("0 0 1 1 *", tick.prepare(n=5), zone="Europe/Berlin")
     with working(app):
-        api(node.http, "POST", f"schedules/%2F/{queue}/run", {})
+        api(node.http, "POST", f"schedules/%2F/{name}/actions", {"action": "run"})
         assert eventually(lambda: got) == [5]
     with App(node.url) as later:
-        tick = later.job(queue, queue=queue)(lambda n: None)
+        tick = later.job("tick", queue=queue)(lambda n: None)
         with working(later):
-            assert queue not in [s["name"] for s in api(node.http, "GET", "schedules/%2F")]
+            assert name not in [s["name"] for s in api(node.http, "GET", "schedules/%2F")]
         later.schedule("61 * * * *", tick.prepare(n=5))
         with pytest.raises(triagemq.Refused):
             Worker(later).run()
@@ -318,3 +318,32 @@ finally:
 """
     process = run_script(script, node.url, queue)
     assert (process.stdout, process.stderr, process.returncode) == ("1\n", "", 0)
+
+
+@long
+def test_memory_stays_flat_over_a_million_jobs(node, queue):
+    script = """
+import resource, sys, threading, triagemq
+app, done = triagemq.App(enqueue_timeout=300), threading.Semaphore(0)
+app.queue(sys.argv[1], records=False)
+
+@app.job("plain", queue=sys.argv[1], timeout=600)
+def plain(n):
+    done.release()
+    return n
+
+@app.job("async", queue=sys.argv[1], timeout=600)
+async def coroutine(n):
+    return plain(n)
+
+worker = triagemq.Worker(app, prefetch=200)
+threading.Thread(target=worker.run, daemon=True).start()
+for _ in range(100):
+    for _ in app.enqueue_many((plain if n % 2 else coroutine).prepare(n) for n in range(10_000)):
+        done.acquire()
+    print(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss, flush=True)
+"""
+    process = run_script(script, node.url, queue, timeout=3600)
+    peaks = [int(line) for line in process.stdout.split()]
+    assert len(peaks) == 100, process.stderr
+    assert peaks[-1] < 1.2 * peaks[9]

@@ -172,7 +172,7 @@ class Attempt:
         if isinstance(error, Suspended):
             return Outcome("snooze", _text(str(error)), exact=True)
         if isinstance(error, Snooze):
-            return Outcome("snooze", _text(str(error)), error.seconds, error=error)
+            return Outcome("snooze", _text(str(error)), error.seconds, exact=True, error=error)
         summary = ""
         if time.monotonic() >= self.control.deadline and not isinstance(error, Reject):
             summary = (

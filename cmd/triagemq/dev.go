@@ -27,7 +27,7 @@ type devFlags struct {
 	nodes                                    int
 	standby                                  int  // nodes of the second site
 	standbyGiven                             bool // --standby was on the command line
-	safeJobs                                 bool
+	safeJobs, forTests                       bool
 	dataDir, logFormat                       string
 	amqpPort, httpPort, peerPort, gossipPort int
 	sqsPort                                  int // 0 for no SQS listeners
@@ -63,7 +63,7 @@ func devCommand() cli.Command {
 		Name: "dev", Args: "[flags]", Summary: "run a local cluster for development", Run: dev,
 		Help: devHelp, Example: devExample, Commands: devCommands(),
 		FlagGroups: []flags.Group{
-			flags.NewGroup("Cluster", "nodes standby safe-jobs data-dir log-format"),
+			flags.NewGroup("Cluster", "nodes standby safe-jobs for-tests data-dir log-format"),
 			flags.NewGroup("Ports", "amqp-port http-port sqs-port kafka-port peer-port gossip-port"),
 			node.OAuthFlagGroup(),
 		},
@@ -83,6 +83,13 @@ func dev(in *cli.Invocation) error {
 	// A second signal ends this process at once, and the nodes then exit too.
 	interrupted, stop := in.UntilInterrupted()
 	defer stop()
+	if f.forTests {
+		reservation, err := f.reservePorts()
+		if err != nil {
+			return err
+		}
+		defer reservation.Close()
+	}
 	plan, remove, err := newDevCluster(f)
 	if err != nil {
 		return err
@@ -113,6 +120,11 @@ func dev(in *cli.Invocation) error {
 		if err := plan.makeJobsSafe(interrupted); err != nil {
 			return fmt.Errorf("--safe-jobs: %w", err)
 		}
+	}
+	if f.forTests {
+		return plan.serveTests(in.Stdin, in.Stdout, interrupted.Done())
+	}
+	if f.safeJobs {
 		fmt.Fprintln(in.Stdout, "Retries and job records are on in virtual host /.")
 	}
 	plan.print(in.Stdout)
@@ -128,6 +140,8 @@ func (f *devFlags) flagSet() *flag.FlagSet {
 		"`number` of further nodes that form a standby site, usually 1 or 3; they get the next names and ports")
 	fs.BoolVar(&f.safeJobs, "safe-jobs", false,
 		"turn on retries, and keep job records for 7 days, in the virtual host /; by default, both are off, as in RabbitMQ")
+	fs.BoolVar(&f.forTests, "for-tests", false,
+		"choose free ports, print the addresses as one line of JSON when the cluster is ready, and stop when the standard input ends")
 	fs.StringVar(&f.dataDir, "data-dir", "", "`directory` in which to keep data between runs; by default, the data is deleted on exit")
 	fs.IntVar(&f.amqpPort, "amqp-port", 5672, "AMQP `port` of n1; for each kind of port, n2 uses the next number, and so on")
 	fs.IntVar(&f.httpPort, "http-port", defaultHTTPPort, "`port` of the web UI and management API of n1")
@@ -157,6 +171,11 @@ func parseDev(args []string) (devFlags, error) {
 			f.oauthArgs = append(f.oauthArgs, "--"+g.Name+"="+g.Value.String())
 		}
 	})
+	if f.forTests {
+		if err := checkForTests(given); err != nil {
+			return f, err
+		}
+	}
 	if given["data-dir"] && f.dataDir == "" {
 		return f, errors.New("--data-dir is empty; omit it to use a temporary directory")
 	}

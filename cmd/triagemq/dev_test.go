@@ -17,6 +17,7 @@ func TestDevRefusals(t *testing.T) {
 		"--data-dir=":                         "--data-dir is empty",
 		"--amqp-port 70000":                   "--amqp-port 70000",
 		"--http-port 20001 --peer-port 20003": "--peer-port 20003 and --http-port overlap",
+		"--for-tests --amqp-port 20001":       "--for-tests cannot be combined with --amqp-port",
 		"surplus":                             `unexpected argument "surplus"`,
 	} {
 		if _, err := parseDev(strings.Fields(args)); err == nil || !strings.Contains(err.Error(), want) {

@@ -193,7 +193,7 @@ func Open(cfg Config) (n *Node, err error) {
 	if n.kafka != nil {
 		n.kafka.Serve()
 	}
-	n.log.Info("started", "amqp", n.cfg.AMQPAddr, "amqps", cfg.AMQPSAddr, "http", n.cfg.HTTPAddr, "https", n.cfg.HTTPSAddr, "sqs", n.cfg.SQSAddr, "sqs_tls", n.cfg.SQSTLSAddr,
+	n.log.Info("started", "amqp", n.cfg.AMQPAddr, "amqps", n.cfg.AMQPSAddr, "http", n.cfg.HTTPAddr, "https", n.cfg.HTTPSAddr, "sqs", n.cfg.SQSAddr, "sqs_tls", n.cfg.SQSTLSAddr,
 		"kafka", n.cfg.Kafka.Addr, "kafka_tls", n.cfg.Kafka.TLSAddr, "node", n.group.Self())
 	return n, nil
 }

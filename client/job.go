@@ -115,7 +115,9 @@ func (c *Client) declareMissingQueue(ctx context.Context, name string) error {
 	if _, declared := c.declaredQueue(name); declared {
 		return c.recreateQueue(ctx, name)
 	}
-	list, err := Topology{Queues: []Queue{{Name: name}}}.declarations()
+	// With job records, the status and the result of a job can be read without any setup.
+	queue := Queue{Name: name, Arguments: Headers{"x-job-records": true}}
+	list, err := Topology{Queues: []Queue{queue}}.declarations()
 	if err != nil {
 		return err
 	}

@@ -59,6 +59,9 @@ func (s *State) raiseLevel(level uint32) {
 		grantReportAllowances(&s.env, s.collectObjects().queues)
 		s.reconfigureAll(slices.DeleteFunc(s.collectObjects().queues, (*queue).lacksBackOffShape))
 	}
+	if before < feature.QueueJobRecords && level >= feature.QueueJobRecords {
+		s.reconfigureAll(slices.DeleteFunc(s.collectObjects().queues, (*queue).lacksJobRecordsArgument))
+	}
 }
 
 // LevelAllowed returns the highest level that LevelHoldParameter allows. The result is never below

@@ -59,6 +59,16 @@ type settlement struct {
 	pauseMillis     int64  // delay before a requeued message is ready again
 	isolationMillis int64  // isolation time, if the message becomes a poison candidate
 	timedOut        bool   // the consumer timed out; used only for the failure reason
+	isExactPause    bool   // pauseMillis replaces the queue's back-off; set only by withReport
+}
+
+// delayMillis returns how long a requeued message waits. That is usually the longer of the
+// consumer's pause and the queue's back-off.
+func (end *settlement) delayMillis(q *queue, info *store.Info, cause store.ReturnCause) int64 {
+	if end.isExactPause {
+		return end.pauseMillis
+	}
+	return max(end.pauseMillis, q.retryDelayMillis(info, cause))
 }
 
 // settleRequest is a decoded ack or nack.
@@ -252,7 +262,7 @@ func (s *State) settle(ch *channel, e store.Entry, end settlement) {
 	}
 	switch f {
 	case dispositionRequeue:
-		s.requeue(gen, e, &info, s.causeOf(end.kind), end.pauseMillis)
+		s.requeue(gen, e, &info, s.causeOf(end.kind), &end)
 	case dispositionQuarantine:
 		s.quarantine(gen, e, &end)
 	case dispositionDefer:
@@ -296,11 +306,10 @@ func (s *State) offerSlot(ch *channel, c *consumer, wasFull bool) {
 	}
 }
 
-// requeue makes an unacked message ready again. If the consumer asked for a pause or the queue has
-// a retry delay, the message first waits for the longer of the two.
-func (s *State) requeue(gen *generation, e store.Entry, info *store.Info, cause store.ReturnCause, pauseMillis int64) {
+// requeue makes an unacked message ready again, at once or after its delay.
+func (s *State) requeue(gen *generation, e store.Entry, info *store.Info, cause store.ReturnCause, end *settlement) {
 	s.unblock(gen.queue)
-	if millis := max(pauseMillis, gen.queue.retryDelayMillis(info, cause)); millis > 0 {
+	if millis := end.delayMillis(gen.queue, info, cause); millis > 0 {
 		gen.messages.Delay(e, cause, s.nextDelay(millis))
 		return
 	}

@@ -52,18 +52,24 @@ type keeping struct {
 }
 
 // keeping returns the setting for a queue. Exclusive and auto-delete queues carry replies and
-// events rather than jobs, so only a policy turns their records on.
+// events rather than jobs, so only a policy or an argument turns their records on.
 func (q *queue) keeping() keeping {
 	own, inherited := &q.args.Jobs, &q.vhost.jobs.settings
 	var k keeping
 	switch {
 	case own.HasFor:
 		k.forMillis = own.ForMillis
+	case q.args.AsksForRecords:
+		k.forMillis = cmp.Or(inherited.ForMillis, arguments.JobRecordsMillis)
 	case q.owner == nil && !q.autoDelete && q.stream == nil:
 		k.forMillis = inherited.ForMillis
 	}
 	k.bodies = own.Bodies || !own.HasBodies && inherited.Bodies
 	return k
+}
+
+func (q *queue) lacksJobRecordsArgument() bool {
+	return q.stream != nil || !arguments.AsksForJobRecords(kernel.TableOf(q.arguments))
 }
 
 // keepsJobs reports whether the messages of a generation get records. Those of a deleted queue do
@@ -179,6 +185,9 @@ func (s *State) appendJobEvent(v *vhost, e *job.Event, forMillis int64) {
 	s.jobBuffer, s.jobTexts = e.Append(append(s.jobBuffer[:0], noProperties...)), s.jobTexts[:0]
 	m := stream.Message{Properties: s.jobBuffer[:len(noProperties)], Body: s.jobBuffer[len(noProperties):]}
 	s.env.Work += workJobEvent
+	if forMillis > v.jobs.ageMillis && s.env.Level >= feature.QueueJobRecords {
+		s.raiseJobRecordAge(v, forMillis)
+	}
 	if !s.hasRoomForJobEvent(v, int64(len(m.Body))) {
 		v.jobs.skipped++
 		v.jobs.skippedMillis = s.env.NowMillis
@@ -192,6 +201,16 @@ func (s *State) appendJobEvent(v *vhost, e *job.Event, forMillis int64) {
 	s.writeToStream(v.jobs.stream, &m)
 	s.noteJobPeriod(v.jobs.stream, forMillis)
 	s.yieldJobRecords(v)
+}
+
+// raiseJobRecordAge makes room for a period that comes from a queue's argument, which
+// vhost.jobRecordAge learns only from the records.
+func (s *State) raiseJobRecordAge(v *vhost, ageMillis int64) {
+	v.jobs.ageMillis = ageMillis
+	s.env.MarkDirty(v)
+	if p := v.jobs.stream; p != nil {
+		p.queue.args = v.jobStreamArguments()
+	}
 }
 
 // noProperties is the encoding of a message without properties.

@@ -30,11 +30,16 @@ func newJobDriver(t *testing.T, arguments content.Table) *jobDriver {
 }
 
 func newJobDriverAt(t *testing.T, level uint32, arguments content.Table) *jobDriver {
+	d := newJobDriverWithoutRecords(t, level)
+	d.keep(command.JobKeeping{ForMillis: dayMillis})
+	d.declare("q", arguments)
+	return d
+}
+
+func newJobDriverWithoutRecords(t *testing.T, level uint32) *jobDriver {
 	d := &jobDriver{leaseDriver: &leaseDriver{newReplicatedDriver(t, level), map[string]Lease{}}}
 	d.segments = &streamDriver{files: map[stream.SegmentID][]byte{}, views: map[uint64]stream.View{}}
 	d.state.options.Streams, d.state.streams.writer.Sink = d.segments, d.segments
-	d.keep(command.JobKeeping{ForMillis: dayMillis})
-	d.declare("q", arguments)
 	return d
 }
 

@@ -32,7 +32,7 @@ func applyLongReport(s *State, ch *channel, c *command.LongReport, _ struct{}) {
 	switch {
 	case r != nil:
 	case c.JobID != "" && !c.Running:
-		r = s.reportByID(ch.session, &c.Reported, c.IsCut, retryWishOf(c.ReportOptions))
+		r = s.reportByID(ch.session, &c.Reported, c.IsCut, retryWishOf(c.ReportOptions, &c.ReportExtras))
 	default:
 		r = s.reportByTag(ch, c)
 	}
@@ -58,7 +58,7 @@ func applyLongReportRequest(s *State, ses *session, c *command.LongReportRequest
 		return Effect{}, r
 	}
 	if c.JobID != "" && !c.Running {
-		return Effect{}, s.reportByID(ses, &c.Reported, c.IsCut, retryWishOf(c.ReportOptions))
+		return Effect{}, s.reportByID(ses, &c.Reported, c.IsCut, retryWishOf(c.ReportOptions, &c.ReportExtras))
 	}
 	return Effect{}, s.reportByHandle(ses, c)
 }
@@ -86,7 +86,7 @@ func (s *State) reportByTag(ch *channel, c *command.LongReport) *refusal {
 		return applyProgress(s, q, e, c.Text, &c.ReportExtras)
 	}
 	key := reportKey{queue: q.serial, message: info.ID}
-	s.addReport(q, key, attemptNumber(&info), ch.session, &c.Reported, c.IsCut, retryWishOf(c.ReportOptions))
+	s.addReport(q, key, attemptNumber(&info), ch.session, &c.Reported, c.IsCut, retryWishOf(c.ReportOptions, &c.ReportExtras))
 	return nil
 }
 
@@ -235,6 +235,7 @@ func (end settlement) withReport(r *report) settlement {
 		end.reason = r.reason()
 	}
 	end.pauseMillis = max(end.pauseMillis, r.pauseMillis)
+	end.isExactPause = r.isExact
 	if r.snoozed && (end.kind == requeued || end.kind >= clientLost) {
 		end.kind, end.timedOut = requeuedWithoutFailure, false
 	}

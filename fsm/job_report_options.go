@@ -10,6 +10,7 @@ import (
 type retryWish struct {
 	snoozed     bool  // the requeue is not a failure
 	pauseMillis int64 // the minimum delay; it does not apply to a lease
+	isExact     bool  // the back-off of the queue does not lengthen the delay
 }
 
 func checkReport(level uint32, c *command.Reported, o command.ReportOptions, x *command.ReportExtras) *refusal {
@@ -28,8 +29,8 @@ func checkReport(level uint32, c *command.Reported, o command.ReportOptions, x *
 	return nil
 }
 
-func retryWishOf(o command.ReportOptions) retryWish {
-	return retryWish{snoozed: o.Snoozed, pauseMillis: o.RetryAfterMillis}
+func retryWishOf(o command.ReportOptions, x *command.ReportExtras) retryWish {
+	return retryWish{snoozed: o.Snoozed, pauseMillis: o.RetryAfterMillis, isExact: x.IsExactDelay}
 }
 
 // These are the optional fields of a report.
@@ -38,6 +39,7 @@ const (
 	fieldReportPause   record.Tag = 15
 	fieldReportLong    record.Tag = 19
 	fieldReportCut     record.Tag = 20
+	fieldReportExact   record.Tag = 27
 )
 
 func (w retryWish) encodeFields(dst []byte) []byte {

@@ -231,7 +231,8 @@ func (r *report) Encode(dst []byte) []byte {
 	dst = record.PutText(record.PutText(append(dst, record.Bits(r.failed, r.counted)), r.user), r.text)
 	dst = r.encodeFields(dst)
 	dst = record.PutUintField(dst, fieldReportLong, uint64(record.Bits(r.isLong)))
-	return record.PutUintField(dst, fieldReportCut, uint64(record.Bits(r.isCut)))
+	dst = record.PutUintField(dst, fieldReportCut, uint64(record.Bits(r.isCut)))
+	return record.PutUintField(dst, fieldReportExact, uint64(record.Bits(r.isExact)))
 }
 
 func (r *restorer) report() {
@@ -245,6 +246,7 @@ func (r *restorer) report() {
 	read.retryWish = readRetryWish(&r.Reader)
 	read.isLong = readFlagField(&r.Reader, fieldReportLong)
 	read.isCut = readFlagField(&r.Reader, fieldReportCut)
+	read.isExact = readFlagField(&r.Reader, fieldReportExact)
 	read.owner = r.s.targets[route.Dest(read.queue)].queue
 	if r.Err != nil || read.owner == nil || read.owner.vhost.reports.byKey[read.reportKey] != nil {
 		r.Fail(record.ErrReference)

@@ -272,7 +272,7 @@ var transientFields = []string{
 	"fsm.queue.inDispatchList", "fsm.State.watch", "fsm.queue.watched", "fsm.streamSet.changed", "fsm.partition.changed",
 	"batch.Table.changed", "batch.Batch.listed",
 	"fsm.channel.ended", "fsm.channel.unackedIndex",
-	"fsm.settlement.isolationMillis", "fsm.settlement.timedOut", "command.NoteAct.Ref",
+	"fsm.settlement.isolationMillis", "fsm.settlement.timedOut", "fsm.settlement.isExactPause", "command.NoteAct.Ref",
 	"store.Store.frozen", "store.Store.discarded", "store.KeyIndex.dropped", "store.messageRecord.put",
 	"fsm.State.diverged", // Only an offline recovery sets it, and Refound clears it.
 	"fsm.State.progress",
@@ -313,6 +313,12 @@ func TestEveryFieldIsClassifiedOverSeeds(t *testing.T) {
 	stepped.fill()
 	stepped.step(command.StepAndPause, dayMillis, 0)
 	noteFilled(stepped.state)
+	// Only the job libraries ask for records and for exact delays.
+	noteFilled(newUnrecordedDriver(t, feature.QueueJobRecords).state)
+	exact := newExactDelayDriver(t, true)
+	noteFilled(exact.state)
+	exact.nackDuringPurge()
+	noteFilled(exact.state)
 
 	var empty []string
 	for _, seed := range fieldSeeds(t) {

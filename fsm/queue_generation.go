@@ -48,7 +48,8 @@ type deferredRequeue struct {
 	entry    store.Entry
 	cause    store.ReturnCause // or deferredPurged
 
-	pauseMillis int64 // retry delay that the consumer asked for; always 0 before level 3
+	pauseMillis  int64 // retry delay that the consumer asked for; always 0 before level 3
+	isExactPause bool
 }
 
 // deferredPurged marks a deferred requeue that a later purge has discarded.
@@ -232,7 +233,7 @@ func (s *State) drainSome(gen *generation) (done bool) {
 func (s *State) deferRequeue(gen *generation, e store.Entry, info *store.Info, end *settlement) {
 	one := deferredRequeue{delivery: info.Hold.Delivery, entry: e, cause: s.causeOf(end.kind)}
 	if s.env.Level >= feature.Level3 {
-		one.pauseMillis = end.pauseMillis
+		one.pauseMillis, one.isExactPause = end.pauseMillis, end.isExactPause
 	}
 	gen.deferred = append(gen.deferred, one)
 	s.env.MarkDirty(gen.queue)
@@ -248,6 +249,6 @@ func (s *State) resumeDeferred(gen *generation) {
 	}
 	info := s.store.Info(one.entry)
 	if !endIfCanceled(s, gen, one.entry, &info, attempt{}) {
-		s.requeue(gen, one.entry, &info, one.cause, one.pauseMillis)
+		s.requeue(gen, one.entry, &info, one.cause, &settlement{pauseMillis: one.pauseMillis, isExactPause: one.isExactPause})
 	}
 }

@@ -139,11 +139,15 @@ func encodeGenerations(dst []byte, generations []*generation) []byte {
 	for _, gen := range generations {
 		dst = record.PutUint(dst, gen.serial)
 		hasPauses := slices.ContainsFunc(gen.deferred, func(e deferredRequeue) bool { return e.pauseMillis > 0 })
-		dst = append(dst, record.Bits(gen.draining, hasPauses))
+		hasExact := slices.ContainsFunc(gen.deferred, func(e deferredRequeue) bool { return e.isExactPause })
+		dst = append(dst, record.Bits(gen.draining, hasPauses, hasExact))
 		dst = record.PutUint(dst, uint64(len(gen.deferred)))
 		for _, e := range gen.deferred {
 			if dst = append(record.PutUint(dst, e.delivery), uint8(e.cause)); hasPauses {
 				dst = record.PutInt(dst, e.pauseMillis)
+			}
+			if hasExact {
+				dst = append(dst, record.Bits(e.isExactPause))
 			}
 		}
 	}

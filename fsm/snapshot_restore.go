@@ -157,6 +157,9 @@ func (r *restorer) generations(q *queue) {
 			if flag(1) {
 				e.pauseMillis = r.Int()
 			}
+			if flag(2) {
+				e.isExactPause = r.Flags()(0)
+			}
 			if e.cause > store.ReturnNodeCounted || e.pauseMillis < 0 {
 				r.Fail(record.ErrValue)
 			}

@@ -387,7 +387,7 @@ func (o *txOverlay) resolveDelivery(e store.Entry, end *settlement) {
 	}
 	switch f {
 	case dispositionRequeue:
-		if max(end.pauseMillis, q.retryDelayMillis(&info, end.kind.cause())) == 0 {
+		if end.delayMillis(q, &info, end.kind.cause()) == 0 {
 			o.addReady(q, nil, info.SizeBytes)
 			if key, ok := s.store.EntryKey(e); ok && q.rejectsByKey() {
 				o.addToKey(q, key)

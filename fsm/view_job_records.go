@@ -58,6 +58,21 @@ func (s *State) JobRecords(vhost string) (JobRecordsView, bool) {
 	return view, true
 }
 
+// QueuesAskingForRecords counts the queues that keep records because of their argument
+// x-job-records, whatever the virtual host sets. It visits every queue of the virtual host.
+func (s *State) QueuesAskingForRecords(vhost string) (count int) {
+	v := s.vhosts[vhost]
+	if v == nil {
+		return 0
+	}
+	for _, q := range v.queues { //fsm:unordered The result is a count.
+		if q.args.AsksForRecords && !q.args.Jobs.HasFor {
+			count++
+		}
+	}
+	return count
+}
+
 // JobStreams describes the streams of job records of all virtual hosts, in order of serial.
 func (s *State) JobStreams() (views []stream.View) {
 	for _, p := range s.jobStreams() {

@@ -144,7 +144,7 @@ func (p *locatorStep) locate(q *query) (seen sighting, done bool, err error) {
 	}
 	places, code, text := p.state.JobPlaces(q.Scope, q.queue)
 	if code != fsm.OK {
-		return seen, false, refusalOf(code, text)
+		return seen, false, RefusalOf(code, text)
 	}
 	seen.job, done = p.search(places.Own, q)
 	if done && seen.job == nil {

@@ -75,7 +75,8 @@ const noteNoRecords = "This queue keeps no job records, so the broker cannot wai
 // errRestoring reports that a snapshot is replacing the state.
 var errRestoring = &StatusError{StatusUnavailable, "this node is loading a snapshot; try again, or use another node"}
 
-func refusalOf(code fsm.Code, text string) *StatusError {
+// RefusalOf translates a refusal of the state machine.
+func RefusalOf(code fsm.Code, text string) *StatusError {
 	switch code {
 	case fsm.AccessRefused:
 		return &StatusError{StatusRefused, text}

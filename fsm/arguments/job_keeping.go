@@ -10,7 +10,21 @@ const (
 	PolicyKeepJobBodies = "keep-job-bodies"
 )
 
-// JobKeeping holds the values of those keys. A key that is not set follows the virtual host.
+// ArgJobRecords is the queue argument that turns records on if neither a policy nor the virtual
+// host sets a period. Declarations may differ in it, and any value but true has no effect.
+const ArgJobRecords = "x-job-records"
+
+// JobRecordsMillis is the period of the records that ArgJobRecords turns on.
+const JobRecordsMillis = 24 * 60 * 60 * 1000
+
+// AsksForJobRecords reports whether the arguments of a queue have ArgJobRecords.
+func AsksForJobRecords(own content.Table) bool {
+	value, _ := own.Get(ArgJobRecords)
+	on, _ := value.(bool)
+	return on
+}
+
+// JobKeeping holds the values of the policy keys. A key that is not set follows the virtual host.
 type JobKeeping struct {
 	ForMillis         int64
 	Bodies            bool

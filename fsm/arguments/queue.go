@@ -40,12 +40,13 @@ type Queue struct {
 	// retryFollowsMin is set if DelayedRetryMin decides whether the back-off is on.
 	retryFollowsMin bool
 
-	Deduplication Deduplication
-	Scheduling    Scheduling
-	Stream        Stream
-	Jobs          JobKeeping
-	DueHeader     string // the header that the policy due-from names, or ""
-	Debounce      Debounce
+	Deduplication  Deduplication
+	Scheduling     Scheduling
+	Stream         Stream
+	Jobs           JobKeeping
+	AsksForRecords bool   // see ArgJobRecords
+	DueHeader      string // the header that the policy due-from names, or ""
+	Debounce       Debounce
 }
 
 // Equal compares two sets of arguments by value.
@@ -183,6 +184,7 @@ func parseMergeable(t content.Table, label string, level uint32) (_ Queue, fault
 	if level >= feature.Level6 {
 		a.parseBackOffShape(t)
 	}
+	a.AsksForRecords = level >= feature.QueueJobRecords && AsksForJobRecords(t)
 	a.Deduplication = p.deduplication()
 	p.choice(argQueueMode, queueModeNames[:])
 	if version := p.integer(argQueueVersion, 0, math.MaxInt64, 1); version != 1 && version != 2 {

@@ -30,6 +30,7 @@ func MarksAsCut(level uint32, sizeBytes int) bool {
 // ReportExtras is what a long report can have in addition to a longer text.
 type ReportExtras struct {
 	IsCut         bool // the worker's text was longer than LongReportBytesMax
+	IsExactDelay  bool // RetryAfterMillis replaces the back-off of the queue
 	HasCheckpoint bool
 	IsBinary      bool   // the worker gave the checkpoint as a byte array
 	Checkpoint    string // an empty one removes the job's checkpoint
@@ -37,11 +38,11 @@ type ReportExtras struct {
 
 // NeedsLongReport reports whether a report with these extras fits only into the commands below.
 func (x *ReportExtras) NeedsLongReport(r *Reported) bool {
-	return x.IsCut || x.HasCheckpoint || len(r.Text) > ReportBytesMax
+	return x.IsCut || x.IsExactDelay || x.HasCheckpoint || len(r.Text) > ReportBytesMax
 }
 
 func (x *ReportExtras) fields(f *codec) {
-	f.flags(&x.IsCut, &x.HasCheckpoint, &x.IsBinary)
+	f.flags(&x.IsCut, &x.HasCheckpoint, &x.IsBinary, &x.IsExactDelay)
 	f.long(&x.Checkpoint)
 	f.limit(len(x.Checkpoint), CheckpointBytesMax)
 }

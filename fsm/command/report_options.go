@@ -13,6 +13,9 @@ const (
 	HeaderJobRunning = "x-job-running"
 )
 
+// HeaderRetryExact is the name of the header for ReportExtras.IsExactDelay.
+const HeaderRetryExact = "x-job-retry-exact"
+
 // HeaderJobFailed is the name of the header for Reported.Failed.
 const HeaderJobFailed = "x-job-failed"
 

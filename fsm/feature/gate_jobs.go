@@ -15,6 +15,12 @@ const (
 	// LongReports lets a report hold a result or a stack trace of up to 16 KiB.
 	LongReports = Level7
 
+	// ExactRetryDelays lets the delay of a report replace the back-off of its queue.
+	ExactRetryDelays = Level7
+
+	// QueueJobRecords gives a meaning to the queue argument x-job-records.
+	QueueJobRecords = Level7
+
 	// TracedJobRecords stores a job's trace ID in its events.
 	TracedJobRecords = Level7
 )

@@ -9,6 +9,7 @@ import (
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -34,6 +35,8 @@ type Broker interface {
 	CancelJobs(ctx context.Context, who broker.Principal, queue, id string) (broker.Cancellation, error)
 	ReportProgress(ctx context.Context, who broker.Principal, queue, id, progress string) error
 	JobFinder() *jobs.Finder
+	DescribeJobQueue(ctx context.Context, who broker.Principal, name string, wanted content.Table) (fsm.JobQueue, error)
+	SaveJobSchedules(ctx context.Context, who broker.Principal, queue string, declared *broker.JobSchedules) (broker.ScheduleChanges, error)
 
 	OpenReplyAddress(t broker.ReplyTaker) (address string)
 	CloseReplyAddress(address string)

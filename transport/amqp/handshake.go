@@ -196,7 +196,7 @@ func (c *connection) readProtocolHeader() error {
 func (c *connection) serverProperties() content.Table {
 	names := slices.Concat(capabilities, []string{
 		capabilityKeys, capabilityRunLater, capabilityBatches, capabilityJobKeys, capabilityCheckpoints,
-		statusExchange, nodesExchange,
+		statusExchange, nodesExchange, queueExchange, scheduleExchange,
 	})
 	level := c.server.broker.FeatureLevel()
 	if level >= feature.LevelExactlyOnce {

@@ -117,7 +117,7 @@ func (ch *channel) handleHeader(payload []byte) (*exception, error) {
 		return ch.beginPseudoPublish(&header)
 	}
 	if isQuestionExchange(pub.exchange) {
-		return ch.beginQuestion(&header), nil
+		return ch.beginQuestion(&header)
 	}
 	if exc := ch.checkHeader(&header); exc != nil {
 		return exc, nil
@@ -282,8 +282,7 @@ func (ch *channel) handleBody(payload []byte) (*exception, error) {
 		return nil, ch.continuePseudoPublish(payload)
 	}
 	if pub.question != nil {
-		ch.continueQuestion()
-		return nil, nil
+		return ch.continueQuestion(payload)
 	}
 	if c.partialBytes+len(payload) > c.config.PartialBytesMax {
 		return partialBytesException(c, wire.IDBasicPublish), nil

@@ -1,8 +1,9 @@
 package amqp
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
-	"errors"
 	"math"
 	"time"
 
@@ -13,15 +14,17 @@ import (
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
-// A question is a publish to one of the two exchanges below. This node answers it with a direct
-// reply that has a JSON body. Nothing enters the log, so alarms and publish rates do not apply. The
-// reader does not wait for the answer, and confirms the publish as soon as it has accepted it.
+// A question is a publish to one of the exchanges below. This node answers it with a direct reply
+// that has a JSON body. It stores no message, so alarms and publish rates do not apply. The reader
+// confirms the publish as soon as it has accepted it.
 //
 // The names of the exchanges are also the capabilities that announce them, and the type properties
 // of their answers.
 const (
-	statusExchange = "triagemq.status"
-	nodesExchange  = "triagemq.nodes"
+	statusExchange   = "triagemq.status"
+	nodesExchange    = "triagemq.nodes"
+	queueExchange    = "triagemq.queue"
+	scheduleExchange = "triagemq.schedule"
 
 	typeRefusal   = "triagemq.refusal" // the type of an answer that is a jobs.StatusError
 	headerJobWait = "x-job-wait"
@@ -35,58 +38,88 @@ const (
 )
 
 func isQuestionExchange(name []byte) bool {
-	return string(name) == statusExchange || string(name) == nodesExchange
+	switch string(name) {
+	case statusExchange, nodesExchange, queueExchange, scheduleExchange:
+		return true
+	}
+	return false
 }
 
 // question holds what the properties of a question say.
 type question struct {
 	correlationID, replyTo string
 	jobID                  string
-	wait                   time.Duration // negative if the header is invalid
+	wait                   time.Duration
+	arguments              content.Table // those that the application wants the queue to have
+	fault                  string        // why the question is invalid
 }
 
-// beginQuestion handles the content header of a question. The body is ignored.
-func (ch *channel) beginQuestion(header *wire.ContentHeader) *exception {
+// beginQuestion handles the content header of a question.
+func (ch *channel) beginQuestion(header *wire.ContentHeader) (*exception, error) {
 	const method = wire.IDBasicPublish
 	if header.BodySize > math.MaxInt32 {
-		return exceptionf(preconditionFailed, method, "message size %d is larger than 2 GiB", header.BodySize)
+		return exceptionf(preconditionFailed, method, "message size %d is larger than 2 GiB", header.BodySize), nil
 	}
 	summary, err := content.Scan(header.Properties)
 	if err != nil {
-		return &exception{syntaxError, err.Error(), method}
+		return &exception{syntaxError, err.Error(), method}, nil
 	}
 	var identity content.Identity
 	identity.Scan(header.Properties)
 	id, _ := content.Find(summary.Headers, headerJobID)
 	pub := &ch.incoming
-	pub.question = &question{
-		correlationID: string(identity.CorrelationID), replyTo: string(summary.ReplyTo), jobID: jobIDOf(id),
-		wait: parseWait(summary.Headers),
+	q := &question{correlationID: string(identity.CorrelationID), replyTo: string(summary.ReplyTo), jobID: jobIDOf(id)}
+	switch string(pub.exchange) {
+	case statusExchange:
+		q.wait, q.fault = parseWait(summary.Headers)
+	case queueExchange:
+		q.arguments, q.fault = parseWantedArguments(header.Properties)
+	case scheduleExchange:
+		pub.buf = getBuffer()
 	}
+	pub.question = q
 	pub.remainingBytes, pub.nextFrame = int(header.BodySize), expectBody
-	ch.continueQuestion()
-	return nil
+	return ch.continueQuestion(nil)
 }
 
-// parseWait returns the time in the header x-job-wait, or -1 if that is invalid.
-func parseWait(headers []byte) time.Duration {
+func parseWantedArguments(properties []byte) (arguments content.Table, fault string) {
+	if len(properties) > queueArgumentsBytesMax {
+		return nil, "the properties of a question about a queue may have at most 2 KiB"
+	}
+	p, err := content.DecodeProperties(bytes.Clone(properties))
+	if err != nil {
+		return nil, err.Error()
+	}
+	return p.Headers, ""
+}
+
+// parseWait returns the time in the header x-job-wait.
+func parseWait(headers []byte) (wait time.Duration, fault string) {
 	header, present := content.Find(headers, headerJobWait)
 	if !present {
-		return 0
+		return 0, ""
 	}
 	millis, valid := millisOf(header)
 	if !valid || millis < 0 || millis > jobs.StatusWaitMax.Milliseconds() {
-		return -1
+		return 0, headerJobWait + " must be from 0 to 60000 milliseconds"
 	}
-	return time.Duration(millis) * time.Millisecond
+	return time.Duration(millis) * time.Millisecond, ""
 }
 
-// continueQuestion accepts the channel's question once its body has ended.
-func (ch *channel) continueQuestion() {
+// continueQuestion handles a part of the body, and accepts the question after the last one.
+func (ch *channel) continueQuestion(payload []byte) (*exception, error) {
 	c, pub, q := ch.conn, &ch.incoming, ch.incoming.question
-	if pub.remainingBytes > 0 {
-		return
+	if string(pub.exchange) == scheduleExchange && len(pub.buf.b) < schedulesBytesMax {
+		if c.partialBytes+len(payload) > c.config.PartialBytesMax {
+			return partialBytesException(c, wire.IDBasicPublish), nil
+		}
+		c.partialBytes += len(payload)
+		pub.buf.b = append(pub.buf.b, payload...)
 	}
+	if pub.remainingBytes > 0 {
+		return nil, nil
+	}
+	defer ch.freeQuestionBody()
 	pub.nextFrame = expectMethod
 	if ch.confirmMode {
 		pub.command.Confirm = ch.publishSeq.Add(1)
@@ -99,48 +132,73 @@ func (ch *channel) continueQuestion() {
 		pub.command.Mandatory, pub.pseudo.reported.jobID = true, q.jobID
 		ch.answerPseudoPublish(fsm.PreconditionFailed,
 			"consume from "+directReplyTo+" on this channel, and set the request's reply-to to that name")
-		return
+		return nil, nil
 	}
 	ch.answerPseudoPublish(fsm.OK, "")
-	if string(pub.exchange) == statusExchange {
-		ch.askStatus(q, to, string(pub.key))
-		return
-	}
-	nodes := struct {
-		Nodes      []string `json:"nodes"`
-		JobHeaders bool     `json:"job_headers"`
-	}{append([]string{}, c.nodeAddrs()...), !c.jobHeadersOff()}
-	ch.answer(q, to, nodesExchange, nodes)
+	return nil, ch.dispatchQuestion(q, to)
 }
 
-// askStatus starts the goroutine that answers a question about a job.
-func (ch *channel) askStatus(q *question, to replyConsumer, queue string) {
-	c, s, who := ch.conn, ch.conn.server, ch.conn.principal()
+func (ch *channel) freeQuestionBody() {
+	if buf := ch.incoming.buf; buf != nil {
+		ch.incoming.buf = nil
+		ch.conn.partialBytes -= len(buf.b)
+		buf.free()
+	}
+}
+
+func (ch *channel) dispatchQuestion(q *question, to replyConsumer) error {
+	c, pub, s := ch.conn, &ch.incoming, ch.conn.server
+	who, queue := c.principal(), string(pub.key)
+	switch exchange := string(pub.exchange); {
+	case q.fault != "":
+		ch.answer(q, to, typeRefusal, &jobs.StatusError{Code: jobs.StatusInvalid, Text: q.fault})
+	case exchange == statusExchange:
+		ch.answerLater(q, to, exchange, func() (any, error) {
+			return s.broker.JobFinder().Status(to.ctx, who, queue, q.jobID, q.wait)
+		})
+	case exchange == queueExchange:
+		ch.answerLater(q, to, exchange, func() (any, error) { return s.describeQueue(to.ctx, who, queue, q.arguments) })
+	case exchange == scheduleExchange:
+		// The reader waits, so that a connection holds only one such body at a time.
+		if err := c.submit(); err != nil {
+			return err
+		}
+		_, err := c.runWhileWaiting(func(ctx context.Context) error {
+			answer, err := s.saveSchedules(ctx, who, queue, pub.buf.b)
+			ch.answerOrRefuse(q, to, exchange, answer, err)
+			return nil
+		})
+		return err
+	default:
+		ch.answer(q, to, exchange, struct {
+			Nodes      []string `json:"nodes"`
+			JobHeaders bool     `json:"job_headers"`
+		}{append([]string{}, c.nodeAddrs()...), !c.jobHeadersOff()})
+	}
+	return nil
+}
+
+// answerLater starts a goroutine that answers a question with the result of find.
+func (ch *channel) answerLater(q *question, to replyConsumer, answerType string, find func() (any, error)) {
+	c, s := ch.conn, ch.conn.server
 	own, all := c.questions.Add(1), s.questions.Add(1)
-	finish := func(answerType string, answer any) {
+	finish := func(answer any, err error) {
 		c.questions.Add(-1)
 		s.questions.Add(-1)
-		ch.answer(q, to, answerType, answer)
+		ch.answerOrRefuse(q, to, answerType, answer, err)
 	}
-	switch {
-	case q.wait < 0:
-		finish(typeRefusal, &jobs.StatusError{Code: jobs.StatusInvalid, Text: headerJobWait + " must be from 0 to 60000 milliseconds"})
-	case own > questionsPerConnectionMax || all > questionsMax:
-		finish(typeRefusal, &jobs.StatusError{Code: jobs.StatusBusy, Text: "too many requests have not been answered yet"})
-	default:
-		s.goroutines.Go(func() {
-			status, err := s.broker.JobFinder().Status(to.ctx, who, queue, q.jobID, q.wait)
-			if err == nil {
-				finish(statusExchange, status)
-				return
-			}
-			refusal, known := errors.AsType[*jobs.StatusError](err)
-			if !known { // The consumer has ended, so it will not get this answer.
-				refusal = &jobs.StatusError{Code: jobs.StatusUnavailable, Text: err.Error()}
-			}
-			finish(typeRefusal, refusal)
-		})
+	if own > questionsPerConnectionMax || all > questionsMax {
+		finish(nil, &jobs.StatusError{Code: jobs.StatusBusy, Text: "too many requests have not been answered yet"})
+		return
 	}
+	s.goroutines.Go(func() { finish(find()) })
+}
+
+func (ch *channel) answerOrRefuse(q *question, to replyConsumer, answerType string, answer any, err error) {
+	if err != nil {
+		answerType, answer = typeRefusal, refusalOf(err)
+	}
+	ch.answer(q, to, answerType, answer)
 }
 
 // answer delivers the answer to a question, unless its consumer has ended. It may run on any

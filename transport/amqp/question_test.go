@@ -12,12 +12,21 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/jobs"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
 func (*fakeBroker) JobFinder() *jobs.Finder { return nil }
+
+func (*fakeBroker) DescribeJobQueue(context.Context, broker.Principal, string, content.Table) (fsm.JobQueue, error) {
+	return fsm.JobQueue{}, broker.ErrNotAccepting
+}
+
+func (*fakeBroker) SaveJobSchedules(context.Context, broker.Principal, string, *broker.JobSchedules) (broker.ScheduleChanges, error) {
+	return broker.ScheduleChanges{}, broker.ErrNotAccepting
+}
 
 // asker is a channel that asks questions of a real node, whose queue "q" keeps job records.
 type asker struct {

@@ -8,6 +8,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/job"
 	"github.com/triagemq/triagemq/transport/text"
 )
@@ -24,6 +25,7 @@ const unknownTag = 0
 
 // reportProperties holds what the properties of a report say.
 type reportProperties struct {
+	isExact bool // the delay replaces the back-off of the queue
 	byID    bool // the header x-job-id is present, even if jobID is empty
 	failed  bool
 	invalid bool // the header x-job-failed is neither true nor false
@@ -44,8 +46,10 @@ func parseReportProperties(properties []byte) reportProperties {
 	if !valid {
 		return reportProperties{invalid: true, options: command.ReportOptions{Malformed: true}}
 	}
+	header, _ = content.Find(found.Headers, command.HeaderRetryExact)
+	isExact, _ := booleanOf(header)
 	return reportProperties{
-		byID: byID, failed: failed, jobID: jobIDOf(id), jobType: string(found.Type),
+		isExact: isExact, byID: byID, failed: failed, jobID: jobIDOf(id), jobType: string(found.Type),
 		options: parseReportOptions(found.Headers), checkpoint: parseCheckpoint(found.Headers),
 	}
 }
@@ -118,6 +122,7 @@ func (ch *channel) queueReport() error {
 	// Until the feature level allows extended reports, their headers have no special meaning.
 	isExtended := given.options != (command.ReportOptions{}) && level >= command.KindExtendedReport.Level()
 	extras := given.checkpoint.extras
+	extras.IsExactDelay = given.isExact && given.options.HasRetryAfter && level >= feature.ExactRetryDelays
 	if isExtended && given.options.Running {
 		report.Text = sanitizeText(pub.pseudo.text, command.ProgressBytesMax)
 	} else {

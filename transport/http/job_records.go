@@ -16,9 +16,13 @@ import (
 
 func (r *request) jobRecordsOf(vhost string) schema.JobRecords {
 	var view fsm.JobRecordsView
-	r.view(func(s *fsm.State) { view, _ = s.JobRecords(vhost) })
+	var asking int
+	r.view(func(s *fsm.State) {
+		view, _ = s.JobRecords(vhost)
+		asking = s.QueuesAskingForRecords(vhost)
+	})
 	return schema.JobRecords{
-		VHost: vhost, KeepMillis: view.ForMillis, Bodies: view.Bodies, MaxBytes: view.Bytes,
+		VHost: vhost, KeepMillis: view.ForMillis, Bodies: view.Bodies, MaxBytes: view.Bytes, RecordingQueues: asking,
 		LimitBytes: view.LimitBytes, Bytes: view.Stream.Bytes, Events: view.Stream.Messages(),
 		Since: timeOrZero(view.SinceMillis()), Shortened: view.Shortened,
 		Skipped: view.Skipped, LastSkippedAt: timeOrZero(view.SkippedMillis),

@@ -18,7 +18,7 @@ var (
 		"x-max-in-memory-bytes", "x-queue-master-locator", "x-queue-leader-locator", "x-quorum-initial-group-size", "x-cancel-on-ha-failover", "x-max-length", "x-max-length-bytes", "x-overflow",
 		"x-single-active-consumer", "x-dead-letter-strategy", "x-message-ttl", "x-expires", "x-delayed-retry-type", "x-delayed-retry-min", "x-delayed-retry-max",
 		"x-delayed-retry-multiplier", "x-delayed-retry-jitter",
-		"x-message-deduplication", "x-cache-ttl", "x-cache-size",
+		"x-message-deduplication", "x-cache-ttl", "x-cache-size", "x-job-records",
 		"x-max-age", "x-stream-max-segment-size-bytes", "x-stream-filter-size-bytes", "x-initial-cluster-size",
 		"x-key-from", "x-key-ordered", "x-key-concurrency", "x-key-rate", "x-key-burst", "x-key-max-length", "x-key-rules", "x-concurrency", "x-rate", "x-burst",
 	}

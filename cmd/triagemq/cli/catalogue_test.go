@@ -146,6 +146,8 @@ var catalogue = []catalogueSection{
 	{"Job records and findings", "These settings do not change how messages are delivered.", []catalogueEntry{
 		{"keep-jobs-for", millis(0, tenYears), "The period that ´triagemq job keep´ has set for the virtual host",
 			"How long the [job records](../jobs/find.md) of the queue's finished jobs are kept. 0 keeps none."},
+		{"job-records", choice(true, false), "´false´", "Keeps job records for a day if neither a policy nor the virtual host " +
+			"sets a period. The job libraries set it in the queues that they create. A later declaration need not repeat it."},
 		{"keep-job-bodies", choice(true, false), "What ´triagemq job keep´ has set for the virtual host",
 			"Whether a job record includes the message."},
 		{"late-after", millis(1, tenYears), "15,000 (15s)", "How long work may wait before the " +

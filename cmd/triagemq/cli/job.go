@@ -72,7 +72,8 @@ func Job() Command {
 					"command says so, and on a terminal it asks first.\n\n" +
 					"At the size limit, the oldest records are deleted. A policy with --keep-jobs-for or " +
 					"--keep-job-bodies overrides the settings for its queues. Exclusive and auto-delete queues are " +
-					"recorded only through a policy.",
+					"recorded only through a policy. A queue with the argument x-job-records, which the job libraries " +
+					"set, keeps records for a day even after --off, unless a policy says otherwise.",
 				Example: "triagemq job keep --for 7d\ntriagemq job keep --bodies --max-size 10GiB\n" +
 					"triagemq job keep --for 1d --shorten-existing --dry-run\ntriagemq job keep --off",
 				Details: "Without a setting, the command also shows the size and the age of the records, skipped " +

@@ -227,13 +227,18 @@ func (k *jobKeeping) printJSON(in *Invocation) (err error) {
 func (cmd *jobCommand) printKeeping(k *jobKeeping) {
 	w, r := cmd.in.Stdout, &k.records
 	t := output.NewFields()
-	t.Row("Finished jobs", describeKeepAge(r.KeepMillis))
+	onlyByArgument := r.KeepMillis == 0 && r.RecordingQueues > 0
+	if onlyByArgument {
+		t.Row("Finished jobs", "kept for 1d, only in "+output.Count(r.RecordingQueues, "queue")+" with the argument x-job-records")
+	} else {
+		t.Row("Finished jobs", describeKeepAge(r.KeepMillis))
+	}
 	t.Row("Bodies", describeKept(r.Bodies))
 	t.Row("Size", describeRecordSize(r))
 	if !r.Since.IsZero() {
 		t.Row("Oldest record", timeWithAge(r.Since))
 	}
-	if r.EarlierKeepMillis > 0 {
+	if r.EarlierKeepMillis > 0 && (!onlyByArgument || r.EarlierKeepMillis > (24*time.Hour).Milliseconds()) {
 		t.Row("Earlier records", fmt.Sprintf("kept for up to %s, the last until %s",
 			formatMillis(r.EarlierKeepMillis), r.EarlierUntil.Local().Format(time.DateTime)))
 	}
@@ -256,6 +261,11 @@ func (cmd *jobCommand) printKeeping(k *jobKeeping) {
 			cmd.suggest(r.VHost, "job keep", "", " --shorten-existing"))
 	}
 	if r.KeepMillis > 0 {
+		return
+	}
+	if onlyByArgument {
+		output.Printf(w, "To keep the jobs of all queues, run: %s\n", cmd.suggest(r.VHost, "job keep", "", " --for 7d"))
+		output.Println(w, "To keep none, give those queues a policy with --keep-jobs-for 0.")
 		return
 	}
 	output.Printf(w, "To keep finished jobs, run: %s\n", cmd.suggest(r.VHost, "job keep", "", " --for 7d"))

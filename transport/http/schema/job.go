@@ -201,6 +201,9 @@ type JobRecords struct {
 	KeepMillis int64  `json:"keep_millis"` // 0 unless the virtual host itself keeps records
 	Bodies     bool   `json:"bodies"`
 	MaxBytes   int64  `json:"max_bytes"` // 0 means the default
+	// RecordingQueues counts the queues whose argument x-job-records keeps records for a day if
+	// KeepMillis is 0.
+	RecordingQueues int `json:"recording_queues"`
 
 	LimitBytes    int64     `json:"limit_bytes"` // the effective limit, which a quota can lower
 	Bytes         int64     `json:"bytes"`

@@ -27,7 +27,9 @@ export function useOwnJobRecords() {
 export const KeepJobsOffer = ({records}) => html`
   <div class="callout keep-offer">
     <p>
-      Virtual host <bdi>${records.vhost}</bdi> does not keep finished jobs, so a job leaves no job record unless a policy covers its queue.
+      ${records.recording_queues > 0
+        ? html`Virtual host <bdi>${records.vhost}</bdi> keeps finished jobs only in queues that a job library has created, for one day, and in those that a policy covers.`
+        : html`Virtual host <bdi>${records.vhost}</bdi> does not keep finished jobs, so a job leaves no job record unless a policy covers its queue.`}
       ${!hasTag('policymaker') && ' A user with the policymaker tag can change this.'}
     </p>
     ${hasTag('policymaker') &&
@@ -38,13 +40,15 @@ export const KeepJobsOffer = ({records}) => html`
 const describeKeeping = r =>
   r.keep_millis > 0
     ? `${formatDuration(r.keep_millis / 1000)}, ${r.bodies ? 'with' : 'without'} bodies`
-    : html`<span class="muted">off</span>`;
+    : r.recording_queues > 0
+      ? `1 day, only in ${pluralize(r.recording_queues, 'queue', 'queues')} of job libraries`
+      : html`<span class="muted">off</span>`;
 
 const Size = ({records: r}) => html`
   <div class="usage">
     ${formatBytes(r.bytes)} of ${formatBytes(r.limit_bytes)}
     <meter max=${r.limit_bytes} value=${r.bytes} aria-label="Size of the job records"></meter>
-    ${r.earlier_keep_millis > 0 &&
+    ${r.earlier_keep_millis > (r.keep_millis === 0 && r.recording_queues > 0 ? unitMillis.days : 0) &&
     html`
       <span class="note">
         Earlier job records are kept for up to ${formatDuration(r.earlier_keep_millis / 1000)}, the last until ${formatTime(r.earlier_until)}.
@@ -150,7 +154,7 @@ function SettingsDialog({records: r, close}) {
       <p id="dialog-text">
         Job records are stored on every node, and count toward the quota of the virtual host. Users see those of the queues that they may read.
       </p>
-      ${r.keep_millis === 0 &&
+      ${r.keep_millis === 0 && r.recording_queues === 0 &&
       html`<p class="callout">Finished jobs are not kept yet. The values below are a suggestion.</p>`}
       <label class="check">
         <input

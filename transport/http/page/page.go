@@ -2,7 +2,7 @@
 // the node that served it.
 //
 // The entry point is static/main.js. There is no build step, because bundle.go combines the modules
-// into one script when the node starts. The libraries are in static/vendor. Preact with htm updates
+// into one script at the first request. The libraries are in static/vendor. Preact with htm updates
 // only the parts of the DOM that have changed, so the focus, a selection and typed text survive the
 // refresh every five seconds. uPlot draws the charts.
 //
@@ -48,17 +48,12 @@ type Handler struct {
 	// These functions list the addresses of the cluster's nodes, as host:port. httpsAddrs may be
 	// nil.
 	httpAddrs, httpsAddrs func() []string
-
-	assets
 }
 
 // assets holds the files of the web UI as they are served. It never changes.
 type assets struct {
 	files map[string]file
 	index file
-	// version is a hash of all files. It is part of their URLs, so browsers can cache them
-	// indefinitely.
-	version string
 }
 
 type file struct {
@@ -71,7 +66,7 @@ type Option func(*Handler)
 
 // New returns the handler of the web UI. httpAddrs lists the HTTP addresses of the cluster's nodes.
 func New(httpAddrs func() []string, options ...Option) *Handler {
-	h := &Handler{httpAddrs: httpAddrs, assets: loadAssets()}
+	h := &Handler{httpAddrs: httpAddrs}
 	for _, option := range options {
 		option(h)
 	}
@@ -80,16 +75,24 @@ func New(httpAddrs func() []string, options ...Option) *Handler {
 
 // FilesPath returns the path of the stylesheet and the icon below the port's root, with a final
 // slash.
-func FilesPath() string { return "page/" + loadAssets().version + "/" }
+func FilesPath() string { return "page/" + filesVersion() + "/" }
 
-// loadAssets bundles and compresses the static files. That is slow, so all handlers of a process
-// share the result.
-var loadAssets = sync.OnceValue(func() assets {
-	a := assets{files: map[string]file{}}
-	modules := map[string]string{}
+// filesVersion returns a hash of all files. It is part of their URLs, so browsers can cache them
+// indefinitely.
+var filesVersion = sync.OnceValue(func() string {
 	digest := sha256.New()
 	for name, text := range staticFiles() {
 		fmt.Fprintf(digest, "%s %d\n%s", name, len(text), text)
+	}
+	return hex.EncodeToString(digest.Sum(nil)[:6])
+})
+
+// loadAssets bundles and compresses the static files. That would double the CPU time of a node's
+// start, so it waits for the first request, and all handlers of a process share the result.
+var loadAssets = sync.OnceValue(func() assets {
+	a := assets{files: map[string]file{}}
+	modules := map[string]string{}
+	for name, text := range staticFiles() {
 		if isModule(name) {
 			modules[name] = text
 		} else {
@@ -103,8 +106,7 @@ var loadAssets = sync.OnceValue(func() assets {
 		delete(a.files, name)
 	}
 	a.files["style.css"] = newFile("style.css", styles.String())
-	a.version = hex.EncodeToString(digest.Sum(nil)[:6])
-	a.index = newFile("index.html", strings.ReplaceAll(string(a.files["index.html"].plain), "VERSION", a.version))
+	a.index = newFile("index.html", strings.ReplaceAll(string(a.files["index.html"].plain), "VERSION", filesVersion()))
 	delete(a.files, "index.html")
 	return a
 })
@@ -148,7 +150,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	version, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/page/"), "/")
-	f, exists := h.files[name]
+	f, exists := loadAssets().files[name]
 	if !exists {
 		http.NotFound(w, r)
 		return
@@ -157,7 +159,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case name == Prober:
 		h.serveProber(w, r, &f)
 		return
-	case version == h.version:
+	case version == filesVersion():
 		header.Set("Cache-Control", "public, max-age=31536000, immutable")
 	// During an upgrade behind a load balancer, the index may come from a node with other files.
 	default:
@@ -175,7 +177,8 @@ func (h *Handler) serveIndex(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintln(w, "TriageMQ. Open this address in a browser for the web UI, or /docs/ for the manual. Programs can use /api/overview, /healthz, /readyz and /metrics.")
 		return
 	}
-	h.index.serve(w, r)
+	index := loadAssets().index
+	index.serve(w, r)
 }
 
 func (f *file) serve(w http.ResponseWriter, r *http.Request) {

@@ -67,9 +67,9 @@ export class App extends Client {
   /** The workers that are running. */
   readonly workers = new Set<Worker>()
   readonly superseded = new Superseded()
-  /** A change applies to new workers, and to enqueues after `close()`. */
-  connection: ConnectionOptions
   logger: Logger
+  /** This is private, so that printing an app shows no password. */
+  #connection: ConnectionOptions
 
   constructor(options: AppOptions | string | readonly string[] = {}) {
     const isUrl = typeof options === 'string' || Array.isArray(options)
@@ -78,8 +78,17 @@ export class App extends Client {
     const { enqueueTimeout, logger = defaultLogger, ...connection } = given
     checkConnectionOptions(connection)
     super(new AmqpSender(() => this), enqueueTimeout)
-    this.connection = connection
+    this.#connection = connection
     this.logger = logger
+  }
+
+  /** A change applies to new workers, and to enqueues after `close()`. */
+  get connection(): ConnectionOptions {
+    return this.#connection
+  }
+
+  set connection(options: ConnectionOptions) {
+    this.#connection = options
   }
 
   /** Gives a queue its settings. A queue that needs none does not have to be mentioned. */

@@ -20,8 +20,11 @@ export interface Job {
   readonly signal: AbortSignal
   /** How the batch has ended, if this is its completion job. */
   readonly batch: BatchOutcome | undefined
-  /** Shows a text in the job's status. It throws the signal's reason if the handler should stop. */
-  progress(text: string): void
+  /**
+   * Shows a text, or any other value as JSON, in the job's status, which keeps 256 bytes of it. It
+   * throws the signal's reason if the handler should stop.
+   */
+  progress(value: string | number | object): void
   /** Runs a part of the job, unless an earlier attempt has completed it. */
   step(name: string, run: () => unknown): Promise<void>
   /** Like step, but `run` resumes from the last cursor that it has saved, or else from `first`. */
@@ -100,6 +103,7 @@ export class Attempt implements Job {
   #steps: Steps | undefined
   #abortReason: Error | undefined
   #deadline = Number.POSITIVE_INFINITY
+  #timer: ReturnType<typeof setInterval> | undefined
   #handedOver = false
 
   constructor(registry: Registry, delivery: Delivery, host: AttemptHost) {
@@ -141,8 +145,9 @@ export class Attempt implements Job {
     }
   }
 
-  progress(text: string): void {
-    this.#host.progress(this, String(text).slice(0, 256))
+  progress(value: string | number | object): void {
+    const text = typeof value === 'object' ? JSON.stringify(value) : String(value)
+    this.#host.progress(this, text.slice(0, 256))
     this.#throwIfAborted()
   }
 
@@ -172,6 +177,7 @@ export class Attempt implements Job {
   /** Tells the handler to stop. */
   abort(reason: Error): void {
     if (!this.#abortReason || reason instanceof Canceled) this.#abortReason = reason
+    clearInterval(this.#timer)
     this.#controller?.abort(reason)
   }
 
@@ -185,14 +191,14 @@ export class Attempt implements Job {
     if (this.attempt > this.#maxAttempts) {
       return rejected(new Reject('The last attempt has ended without a report from its worker.'))
     }
-    const timer = this.#startTimer()
+    this.#startTimer()
     try {
       const result = await this.#call(this.#registration, args, 0)
       return this.#resultCounts ? succeeded(result) : this.#outcomeOf(undefined)
     } catch (error) {
       return this.#outcomeOf(error)
     } finally {
-      clearInterval(timer)
+      clearInterval(this.#timer)
     }
   }
 
@@ -213,11 +219,12 @@ export class Attempt implements Job {
     return middleware.attempt ? middleware.attempt(this, next) : next()
   }
 
-  #startTimer(): ReturnType<typeof setInterval> | undefined {
-    if (this.options.timeout === undefined) return undefined
-    this.#deadline = performance.now() + this.options.timeout
-    // A timer can fire a millisecond early, and cannot wait longer than 24 days.
-    return setInterval(() => this.#checkDeadline(), Math.min(this.options.timeout + 2, 60_000))
+  #startTimer(): void {
+    const { timeout } = this.options
+    if (timeout === undefined) return
+    this.#deadline = performance.now() + timeout
+    // A timer can fire early, and cannot wait longer than 24 days, so this one repeats.
+    this.#timer = setInterval(() => this.#checkDeadline(), Math.min(timeout + 2, 1000))
   }
 
   #checkDeadline(): void {

@@ -2,9 +2,7 @@ import type { PreparedJob } from './definition.js'
 import { BulkError, type BulkOutcome, messageOf, NotSent, TriageMQError } from './errors.js'
 import { Latch } from './latch.js'
 
-export type Jobs<Result = unknown> =
-  | Iterable<PreparedJob<Result>>
-  | AsyncIterable<PreparedJob<Result>>
+export type Jobs<One = PreparedJob> = Iterable<One> | AsyncIterable<One>
 
 const MAX_UNCONFIRMED_JOBS = 1024
 const MAX_UNCONFIRMED_CHARACTERS = 16 << 20

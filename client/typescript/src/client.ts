@@ -46,6 +46,8 @@ export interface Batch<Result> {
   completion: JobRef<Result>
 }
 
+type ResultOf<One> = One extends PreparedJob<infer Result> ? Result : never
+
 export const DEFAULT_ENQUEUE_TIMEOUT = 30_000
 
 /** The part of an app that enqueues jobs. It needs nothing from Node.js. */
@@ -84,9 +86,9 @@ export class Client {
   }
 
   /** Stores many jobs quickly. If some are not stored, a BulkError has the outcome of each. */
-  async enqueueMany<Result>(jobs: Jobs<Result>): Promise<JobRef<Result>[]> {
+  async enqueueMany<One extends PreparedJob>(jobs: Jobs<One>): Promise<JobRef<ResultOf<One>>[]> {
     const outcomes = await sendAll(jobs, (job) => this.#send(withHeaders(job, {})))
-    return outcomes.map(({ job }) => this.#refTo(job as PreparedJob<Result>))
+    return outcomes.map(({ job }) => this.#refTo(job as PreparedJob<ResultOf<One>>))
   }
 
   /**

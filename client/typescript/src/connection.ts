@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import type { Channel, ChannelModel, ConfirmChannel, Message } from 'amqplib'
 import type { JobHeaders } from './definition.js'
 import { NotSent, Refused } from './errors.js'
-import type { QueueSettings } from './queue.js'
+import { type QueueSettings, queueArguments } from './queue.js'
 import { afterAwake } from './timer.js'
 
 const REPLY_TO = 'amq.rabbitmq.reply-to'
@@ -96,10 +96,9 @@ export class Connection {
 
   /** Creates a queue that the broker has reported as missing. */
   async declare(queue: string, settings: QueueSettings): Promise<void> {
-    const records = settings.records ? { 'x-job-records': true } : {}
-    const all = { 'x-queue-type': 'quorum', ...records, ...settings.arguments }
+    const options = { durable: true, arguments: queueArguments(settings) }
     try {
-      await this.#onChannel((channel) => channel.assertQueue(queue, { arguments: all }))
+      await this.#onChannel((channel) => channel.assertQueue(queue, options))
     } catch (error) {
       if (!(error instanceof Refused)) throw error
       // Another program may have created the queue with other arguments.

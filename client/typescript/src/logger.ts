@@ -15,6 +15,8 @@ export type LogLevel = 'info' | 'warn' | 'error'
 
 /** Writes warnings and errors to the standard error. */
 export const defaultLogger: Logger = {
+  // The worker command replaces only a logger with this mark.
+  [Symbol.for('triagemq.defaultLogger')]: true,
   info() {},
   warn: (message, fields) => console.warn('triagemq: %s', message, fields),
   error: (message, fields) => console.error('triagemq: %s', message, fields),

@@ -30,6 +30,8 @@ export interface PoolOwner {
 
 /** An attempt that knows its delivery. */
 class Assigned extends Attempt {
+  cancelTimer: (() => void) | undefined
+
   constructor(
     readonly ticket: number,
     ...rest: [Registry, Delivery, AttemptHost]
@@ -85,7 +87,10 @@ export class Pool implements AttemptHost {
   /** Gives up the running jobs. */
   abandon(): void {
     const reason = new Interrupted('The worker has stopped, so the job will run again.')
-    for (const attempt of this.running.values()) attempt.abort(reason)
+    for (const attempt of this.running.values()) {
+      attempt.cancelTimer?.()
+      attempt.abort(reason)
+    }
     for (const finish of this.#saves.values()) finish(reason.message)
     this.running.clear()
     this.#ended.wake()
@@ -143,9 +148,9 @@ export class Pool implements AttemptHost {
 
   async #run(attempt: Assigned, began: number): Promise<void> {
     this.running.set(attempt.ticket, attempt)
-    const cancelTimer = this.#enforceTimeout(attempt, began)
+    attempt.cancelTimer = this.#enforceTimeout(attempt, began)
     const outcome = await attempt.run()
-    cancelTimer?.()
+    attempt.cancelTimer?.()
     this.#finish(attempt, outcome, began)
   }
 

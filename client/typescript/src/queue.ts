@@ -31,6 +31,13 @@ export interface QueueSettings {
 
 export const DEFAULT_SETTINGS: QueueSettings = { arguments: {}, records: true }
 
+/** Returns all the arguments with which a missing queue is declared. */
+export function queueArguments(settings: QueueSettings): JobHeaders {
+  const all: JobHeaders = { 'x-queue-type': 'quorum', ...settings.arguments }
+  if (settings.records) all['x-job-records'] = true
+  return all
+}
+
 const rate: Rule = {
   expected: 'a rate such as "10/s" or "100/5m"',
   accepts: (value) => typeof value === 'string' && /^[1-9]\d*\/([1-9]\d*)?(ms|[smhd])$/.test(value),

@@ -29,7 +29,7 @@ export class Steps {
 
   /** Records a copy of a cursor, so that the handler may go on changing its own. */
   setCursor(name: string, cursor: unknown): void {
-    this.cursors.set(name, JSON.parse(encodeJson(cursor, 'cursor')))
+    this.cursors.set(name, JSON.parse(encodeJson(cursor, 'The cursor')))
   }
 
   complete(name: string): void {

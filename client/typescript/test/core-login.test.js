@@ -1,0 +1,122 @@
+// These tests share a node that has TLS and accepts tokens.
+import assert from 'node:assert/strict'
+import { execFileSync, spawn } from 'node:child_process'
+import { generateKeyPairSync, sign } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, describe, test } from 'node:test'
+import { defineJob } from 'triagemq'
+import { managementOf, openScene, until } from './core/scene.js'
+
+const directory = mkdtempSync(join(tmpdir(), 'triagemq-login-'))
+const path = (name) => join(directory, name)
+
+/** Creates a self-signed certificate for the loopback address. */
+function certificate(name) {
+  const files = ['-keyout', path(`${name}.key`), '-out', path(`${name}.pem`)]
+  const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes']
+  const subject = ['-subj', `/CN=${name}`, '-addext', 'subjectAltName=IP:127.0.0.1']
+  execFileSync('openssl', ['req', '-x509', ...files, ...key, ...subject], { stdio: 'pipe' })
+  return { cert: readFileSync(path(`${name}.pem`)), key: readFileSync(path(`${name}.key`)) }
+}
+
+const keys = generateKeyPairSync('ed25519')
+const issuerServer = createServer((_, response) => {
+  const key = { ...keys.publicKey.export({ format: 'jwk' }), kid: 'one' }
+  response.setHeader('content-type', 'application/json')
+  response.end(JSON.stringify({ issuer, jwks_uri: `${issuer}/keys`, keys: [key] }))
+})
+await once(issuerServer.listen(0, '127.0.0.1'), 'listening')
+const issuer = `http://127.0.0.1:${issuerServer.address().port}`
+
+function issueToken(rights, exp = Date.now() / 1000 + 3600) {
+  const encode = (part) => Buffer.from(JSON.stringify(part)).toString('base64url')
+  const scope = rights.map((right) => `triagemq.${right}:*/*`).join(' ')
+  const claims = { iss: issuer, aud: 'triagemq', sub: 'shop', scope, exp: Math.ceil(exp) }
+  const text = `${encode({ alg: 'EdDSA', kid: 'one' })}.${encode(claims)}`
+  return `${text}.${sign(null, Buffer.from(text), keys.privateKey).toString('base64url')}`
+}
+
+const tls = { ca: certificate('server').cert, ...certificate('client') }
+const server = spawn(process.env.TRIAGEMQ_BINARY ?? 'triagemq', [
+  'server',
+  ...['amqp', 'amqps', 'http', 'peer', 'gossip'].map((name) => `--${name}-addr=127.0.0.1:0`),
+  ...['heartbeat', 'election', 'lease'].map((name) => `--${name}-timeout=50ms`),
+  ...[`--data-dir=${path('data')}`, '--log-format=json', `--tls-ca=${path('client.pem')}`],
+  ...[`--tls-cert=${path('server.pem')}`, `--tls-key=${path('server.key')}`],
+  ...[`--oauth-issuer=${issuer}`, '--oauth-audience=triagemq'],
+])
+after(async () => {
+  issuerServer.close().closeAllConnections()
+  if (server.kill('SIGKILL')) await once(server, 'exit')
+  rmSync(directory, { recursive: true })
+})
+let serverLog = ''
+server.stderr.on('data', (chunk) => {
+  serverLog += chunk
+})
+const addressOf = (name) => until(() => RegExp(`"${name}":"([\\d.:]+)"`).exec(serverLog)?.[1])
+const [plain, secure, http] = await Promise.all(['amqp', 'amqps', 'http'].map(addressOf))
+const api = managementOf(`http://${http}`)
+await until(() => api('PUT', 'users/client', { password: 'unused', tags: '' }).then(() => true, () => false))
+await api('PUT', 'permissions/%2F/client', { configure: '.*', write: '.*', read: '.*' })
+
+const ALL_RIGHTS = ['configure', 'write', 'read']
+
+async function runOneJob({ app, queue, work }) {
+  const job = defineJob('job', { queue })
+  app.handle(job, () => 'done')
+  await work()
+  assert.equal(await (await app.enqueue(job)).result(), 'done')
+}
+
+describe('logins', { concurrency: true }, () => {
+  test('TLS works with a password', (t) =>
+    runOneJob(openScene(t, { url: `amqps://guest:guest@${secure}`, tls })))
+
+  test('a client certificate is a login', async (t) => {
+    await runOneJob(openScene(t, { url: `amqps://${secure}`, tls }))
+    await until(async () => (await api('GET', 'connections')).some(({ user }) => user === 'client'))
+  })
+
+  test('a server with an unknown certificate is not used', async (t) => {
+    const { app, log } = openScene(t, { url: `amqps://${secure}`, tls: { ...tls, ca: tls.cert } })
+    const worker = app.handle(defineJob('job'), () => {}).worker()
+    void worker.run()
+    await until(() => log.some(({ error }) => /self.signed certificate/.test(error)))
+    assert.equal(worker.health.state, 'starting')
+  })
+
+  test('a list of URLs works if one of them does', (t) =>
+    runOneJob(openScene(t, { url: [`amqp://${http}, amqp://${secure}`, `amqp://${plain}`] })))
+
+  test('a token is a login, and an invalid one is refused without being shown', async (t) => {
+    await runOneJob(openScene(t, { url: `amqp://${plain}`, token: issueToken(ALL_RIGHTS) }))
+    const { app } = openScene(t, { url: `amqp://${plain}`, token: async () => 'secret' })
+    const refusal = { name: 'Refused', code: 'login', message: /^(?!.*secret).*ACCESS_REFUSED/ }
+    await assert.rejects(app.enqueue(defineJob('job')), refusal)
+  })
+
+  for (const source of ['token', 'tokenFile']) {
+    test(`a worker renews its ${source} without reconnecting`, async (t) => {
+      let current
+      const setToken = (token) => {
+        current = token
+        writeFileSync(path(source), `${token}\n`)
+      }
+      setToken(issueToken(ALL_RIGHTS, Date.now() / 1000 + 10))
+      const login = { [source]: source === 'token' ? async () => current : path(source) }
+      const { app, queue, work, log } = openScene(t, { url: `amqp://${plain}`, ...login })
+      const job = defineJob('job', { queue })
+      app.handle(job, () => {})
+      const { finished } = await work()
+      // The broker cancels the consumer when its connection gets a token that may not read.
+      setToken(issueToken(['write']))
+      await assert.rejects(finished, { name: 'Refused' })
+      assert.ok(log.some(({ message }) => message === 'the broker has canceled the consumer'))
+    })
+  }
+})

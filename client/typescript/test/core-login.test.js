@@ -107,7 +107,7 @@ describe('logins', { concurrency: true }, () => {
         current = token
         writeFileSync(path(source), `${token}\n`)
       }
-      setToken(issueToken(ALL_RIGHTS, Date.now() / 1000 + 10))
+      setToken(issueToken(ALL_RIGHTS, Date.now() / 1000 + 16))
       const login = { [source]: source === 'token' ? async () => current : path(source) }
       const { app, queue, work, log } = openScene(t, { url: `amqp://${plain}`, ...login })
       const job = defineJob('job', { queue })

@@ -59,9 +59,11 @@ server.stderr.on('data', (chunk) => {
   serverLog += chunk
 })
 const addressOf = (name) => until(() => RegExp(`"${name}":"([\\d.:]+)"`).exec(serverLog)?.[1])
-const [plain, secure, http] = await Promise.all(['amqp', 'amqps', 'http'].map(addressOf))
+const [plain, http] = await Promise.all(['amqp', 'http'].map(addressOf))
 const api = managementOf(`http://${http}`)
-await until(() => api('PUT', 'users/client', { password: 'unused', tags: '' }).then(() => true, () => false))
+const { listeners } = await until(() => api('GET', 'overview').catch(() => undefined))
+const secure = `127.0.0.1:${listeners.find(({ protocol }) => protocol === 'amqp/ssl').port}`
+await api('PUT', 'users/client', { password: 'unused', tags: '' })
 await api('PUT', 'permissions/%2F/client', { configure: '.*', write: '.*', read: '.*' })
 
 const ALL_RIGHTS = ['configure', 'write', 'read']

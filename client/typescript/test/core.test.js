@@ -1,12 +1,15 @@
 // These tests share one node. They cover what the scenarios in testing/library do not.
 import assert from 'node:assert/strict'
 import { execFile, execFileSync } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import amqp from 'amqplib'
 import { build } from 'esbuild'
 import { defineEvent, defineJob, Reject, RetryAfter, Snooze } from 'triagemq'
 import { startNode } from 'triagemq/testing'
@@ -32,6 +35,21 @@ function blockUntil({ queue, id }, field, value) {
     poll()`
   const cwd = fileURLToPath(new URL('..', import.meta.url))
   execFileSync(process.execPath, ['-e', program], { cwd, timeout: 60_000 })
+}
+
+/** Imitates the first frame of a node whose cluster has replaced another one. */
+async function announceSuccessor(t, clusterId) {
+  const sized = (...parts) => {
+    const content = Buffer.concat(parts.map((part) => Buffer.from(part)))
+    return Buffer.concat([Buffer.from([0, 0, 0, content.length]), content])
+  }
+  const properties = sized('\nsupersedesA', sized('S', sized(clusterId)))
+  const start = sized([0, 10, 0, 10, 0, 9], properties, sized('PLAIN'), sized('en_US'))
+  const frame = Buffer.from([1, 0, 0, ...start, 0xce])
+  const server = createServer((socket) => socket.on('error', () => {}).resume().end(frame))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  t.after(() => server.close())
+  return `amqp://127.0.0.1:${server.address().port}`
 }
 
 describe('enqueueing', { concurrency: true }, () => {
@@ -242,6 +260,22 @@ describe('workers', { concurrency: true }, () => {
     assert.deepEqual(reasons, ['Interrupted'])
   })
 
+  test('a cluster that any node lists as superseded is no longer used', async (t) => {
+    const probe = await amqp.connect(node.url)
+    await probe.close()
+    const successor = await announceSuccessor(t, probe.connection.serverProperties.cluster_id)
+    const { app, queue, work, log } = openScene(t, { enqueueTimeout: 100 })
+    const job = defineJob('job', { queue })
+    app.handle(job, () => {})
+    const worker = await work()
+    app.connection = { url: successor }
+    await until(() => app.enqueue(job).catch(() => worker.health.state === 'reconnecting'))
+    await until(() => log.some((entry) => /try again.*replaced/.test(entry.message + entry.error)))
+    await app.close()
+    app.connection = {}
+    await until(() => app.enqueue(job).then(assert.fail, ({ message }) => /replaced/.test(message)))
+  })
+
   test('several queues share the concurrency, and none starves', async (t) => {
     const { app, queue, work } = openScene(t)
     const jobs = ['a', 'b', 'c'].map((name) => defineJob(name, { queue: `${queue}.${name}` }))
@@ -320,18 +354,19 @@ describe('workers', { concurrency: true }, () => {
     const { app, queue, work } = openScene(t)
     const job = defineJob('job', { queue })
     const ran = deferred()
+    const path = `schedules/%2F/app:${queue}:yearly`
     app.queue(queue, { keys: true })
     app.handle(job, ({ n }, { headers }) => ran.resolve([n, headers['x-job-key']]))
-    app.schedule('30 2 1 1 *', job, { n: 1 }, { name: queue, zone: 'Europe/Berlin', key: 'k' })
+    app.schedule('30 2 1 1 *', job, { n: 1 }, { name: 'yearly', zone: 'Europe/Berlin', key: 'k' })
     await work()
-    assert.equal((await api('GET', `schedules/%2F/${queue}`)).zone, 'Europe/Berlin')
-    await api('POST', `schedules/%2F/${queue}/actions`, { action: 'run' })
+    assert.equal((await api('GET', path)).zone, 'Europe/Berlin')
+    await api('POST', `${path}/actions`, { action: 'run' })
     assert.deepEqual(await ran.promise, [1, 'k'])
 
     const next = openScene(t)
     next.app.handle(job, () => {})
     await next.work()
-    assert.equal(await api('GET', `schedules/%2F/${queue}`), undefined)
+    assert.equal(await api('GET', path), undefined)
     await assert.rejects(next.app.schedule('often', job).run(), { name: 'Refused' })
   })
 

@@ -51,7 +51,8 @@ export async function aborted({ signal }) {
 
 /** Returns a function that calls the management API of a node. */
 export function managementOf(url) {
-  const headers = { authorization: `Basic ${btoa('guest:guest')}`, 'content-type': 'application/json' }
+  const authorization = `Basic ${btoa('guest:guest')}`
+  const headers = { authorization, 'content-type': 'application/json' }
   return async (method, path, body) => {
     const request = { method, headers, body: body && JSON.stringify(body) }
     const response = await fetch(`${new URL(url).origin}/api/${path}`, request)

@@ -157,7 +157,7 @@ export class Deliveries {
 }
 
 function overdueSettlement({ timeout, lastAttempt, backoff }: Limit, attempt: number): Settlement {
-  const report = `TimedOut: The attempt has exceeded its timeout of ${timeout} ms, and did not stop.`
+  const report = `TimedOut: The attempt did not stop at its timeout of ${timeout} ms.`
   if (lastAttempt) return { action: 'reject', report }
   const delay = Math.ceil(delayAfter(backoff ?? DEFAULT_BACKOFF, attempt))
   const headers = { 'x-retry-after': delay, 'x-job-retry-exact': backoff !== undefined }

@@ -9,12 +9,14 @@ declare module 'triagemq:thread' {
 // These are the classes behind amqplib's connect(). The version of amqplib is pinned.
 declare module 'amqplib/lib/connection.js' {
   export interface Frame {
-    fields?: { replyCode?: number; replyText?: string }
+    fields?: { replyCode?: number; replyText?: string; serverProperties?: Record<string, unknown> }
   }
 
   export class Connection {
     constructor(socket: import('node:net').Socket)
-    serverProperties?: Record<string, unknown>
+    channels: ({ buffer: import('node:stream').Readable } | null)[]
+    freeChannels: { set(channel: number): void; clear(channel: number): void }
+    releaseChannel(channel: number): void
     heartbeater?: { clear(): void }
     open(fields: object, callback: (error: Error | null) => void): void
     /** Reads one frame of the handshake. */

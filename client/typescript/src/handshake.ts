@@ -69,8 +69,8 @@ export function handshake(
     const step = protocol.step.bind(protocol)
     protocol.step = (next) =>
       step((error, frame) => {
-        if (protocol.serverProperties) onServer(protocol.serverProperties)
-        const { replyCode, replyText = '' } = frame?.fields ?? {}
+        const { replyCode, replyText = '', serverProperties } = frame?.fields ?? {}
+        if (serverProperties) onServer(serverProperties)
         if (replyCode === undefined) return next(error, frame)
         const isRefusal = replyCode === ACCESS_REFUSED || replyCode === NOT_ALLOWED
         reject(isRefusal ? new Refused(replyText, { code: 'login' }) : new Error(replyText))
@@ -80,9 +80,23 @@ export function handshake(
     protocol.open({ ...login, ...tuning, ...unused, clientProperties }, (error) => {
       if (error) return reject(error)
       keepAlive(socket, protocol)
+      delayChannelReuse(protocol)
       resolve(new ChannelModel(protocol).on('error', () => {})) // The event "close" follows.
     })
   })
+}
+
+/**
+ * Keeps the number of a closed channel in use until its last frames are written. Otherwise a new
+ * channel's first frame could overtake the rest of a refused message, and the node would drop it.
+ */
+function delayChannelReuse(protocol: Protocol): void {
+  const release = protocol.releaseChannel.bind(protocol)
+  protocol.releaseChannel = (channel) => {
+    protocol.channels[channel]?.buffer.once('end', () => protocol.freeChannels.clear(channel))
+    release(channel)
+    protocol.freeChannels.set(channel)
+  }
 }
 
 /** Replaces amqplib's heartbeats, which keep the process alive and notice silence too late. */

@@ -40,10 +40,17 @@ function issueToken(rights, exp = Date.now() / 1000 + 3600) {
   return `${text}.${sign(null, Buffer.from(text), keys.privateKey).toString('base64url')}`
 }
 
+// The node reports the ports that it has chosen, except for this one.
+const placeholder = createServer()
+await once(placeholder.listen(0, '127.0.0.1'), 'listening')
+const secure = `127.0.0.1:${placeholder.address().port}`
+await once(placeholder.close(), 'close')
+
 const tls = { ca: certificate('server').cert, ...certificate('client') }
 const server = spawn(process.env.TRIAGEMQ_BINARY ?? 'triagemq', [
   'server',
-  ...['amqp', 'amqps', 'http', 'peer', 'gossip'].map((name) => `--${name}-addr=127.0.0.1:0`),
+  `--amqps-addr=${secure}`,
+  ...['amqp', 'http', 'peer', 'gossip'].map((name) => `--${name}-addr=127.0.0.1:0`),
   ...['heartbeat', 'election', 'lease'].map((name) => `--${name}-timeout=50ms`),
   ...[`--data-dir=${path('data')}`, '--log-format=json', `--tls-ca=${path('client.pem')}`],
   ...[`--tls-cert=${path('server.pem')}`, `--tls-key=${path('server.key')}`],
@@ -61,8 +68,7 @@ server.stderr.on('data', (chunk) => {
 const addressOf = (name) => until(() => RegExp(`"${name}":"([\\d.:]+)"`).exec(serverLog)?.[1])
 const [plain, http] = await Promise.all(['amqp', 'http'].map(addressOf))
 const api = managementOf(`http://${http}`)
-const { listeners } = await until(() => api('GET', 'overview').catch(() => undefined))
-const secure = `127.0.0.1:${listeners.find(({ protocol }) => protocol === 'amqp/ssl').port}`
+await until(() => api('GET', 'overview').catch(() => undefined))
 await api('PUT', 'users/client', { password: 'unused', tags: '' })
 await api('PUT', 'permissions/%2F/client', { configure: '.*', write: '.*', read: '.*' })
 

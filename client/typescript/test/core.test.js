@@ -74,7 +74,7 @@ describe('enqueueing', { concurrency: true }, () => {
     const { app, queue } = openScene(t)
     app.queue(queue, { maxLength: 2 })
     const job = defineJob('job', { queue })
-    const huge = job.prepare({ text: 'x'.repeat(17 << 20) })
+    const huge = job.prepare({ text: 'x'.repeat(24 << 20) })
     const wide = job.prepare({}, { headers: { text: 'x'.repeat(200_000) } })
     const jobs = [job.prepare(), huge, wide, job.prepare(), job.prepare()]
     const { outcomes, message } = await failureOf(app.enqueueMany(jobs))

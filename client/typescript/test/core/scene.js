@@ -27,7 +27,8 @@ export function openScene(t, options) {
 
 /** Polls until a condition holds, and returns its value. */
 export async function until(condition) {
-  for (let tries = 0; tries < 6000; tries++) {
+  const deadline = Date.now() + 60_000
+  while (Date.now() < deadline) {
     const value = await condition()
     if (value) return value
     await sleep(10)

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Channel } from 'amqplib'
-import { type Connection, isMissingQueue, refusalOf } from './connection.js'
+import { delayAfter } from './backoff.js'
+import { type Connection, isMissingQueue, type QueueFacts, refusalOf } from './connection.js'
 import { Deliveries } from './deliveries.js'
 import { messageOf, Refused, TriageMQError } from './errors.js'
 import { Latch } from './latch.js'
@@ -11,6 +12,7 @@ import { checkQueue, type QueuePlan, saveSchedules } from './plan.js'
 
 const TICK = 500
 const RETRY_PAUSE = 100
+const SCHEDULE_BACKOFF = { min: 500, max: 30_000 }
 const ACK = { action: 'ack' } as const
 
 /** One channel, whose consumers share its prefetch. */
@@ -26,7 +28,7 @@ interface Intake {
 export class Consumer {
   readonly #changed = new Latch()
   readonly #successes: SuccessRing
-  /** The queues that have been checked, and whose schedules have been saved. */
+  /** The queues that have been checked against the app's settings. */
   readonly #checked = new Set<string>()
   /** The jobs that this thread has failed, and whose handlers are still running. */
   readonly #overdue = new Set<number>()
@@ -150,8 +152,22 @@ export class Consumer {
       for (const { name, isEvent } of handlers) if (isEvent) await connection.subscribe(queue, name)
     }
     for (const { plan, facts } of unchecked) {
-      await saveSchedules(connection, plan, facts, this.logger)
       this.#checked.add(plan.name)
+      await this.#saveSchedules(plan, facts, 1)
+    }
+  }
+
+  /** Later tries run in the background, because a node that is short of memory needs workers. */
+  async #saveSchedules(plan: QueuePlan, facts: QueueFacts, attempt: number): Promise<void> {
+    if (this.#draining) return
+    try {
+      await saveSchedules(await this.link.get(), plan, facts, this.logger)
+    } catch (error) {
+      if (error instanceof TriageMQError && !isMissingQueue(error)) return this.#recover(error)
+      const fields = { queue: plan.name, error: messageOf(error) }
+      this.logger.warn('cannot save the schedules, and will try again', fields)
+      const again = () => this.#saveSchedules(plan, facts, attempt + 1)
+      setTimeout(again, delayAfter(SCHEDULE_BACKOFF, attempt))
     }
   }
 

@@ -47,6 +47,9 @@ const secure = `127.0.0.1:${placeholder.address().port}`
 await once(placeholder.close(), 'close')
 
 const tls = { ca: certificate('server').cert, ...certificate('client') }
+// The grace keeps a slow machine from losing a connection before its token is renewed.
+const oauth = `[[oauth]]\nissuer = "${issuer}"\naudience = "triagemq"\nexpiry-grace = "10m"\n`
+writeFileSync(path('config.toml'), oauth)
 const server = spawn(process.env.TRIAGEMQ_BINARY ?? 'triagemq', [
   'server',
   `--amqps-addr=${secure}`,
@@ -54,7 +57,7 @@ const server = spawn(process.env.TRIAGEMQ_BINARY ?? 'triagemq', [
   ...['heartbeat', 'election', 'lease'].map((name) => `--${name}-timeout=50ms`),
   ...[`--data-dir=${path('data')}`, '--log-format=json', `--tls-ca=${path('client.pem')}`],
   ...[`--tls-cert=${path('server.pem')}`, `--tls-key=${path('server.key')}`],
-  ...[`--oauth-issuer=${issuer}`, '--oauth-audience=triagemq'],
+  `--config=${path('config.toml')}`,
 ])
 after(async () => {
   issuerServer.close().closeAllConnections()
@@ -115,12 +118,14 @@ describe('logins', { concurrency: true }, () => {
         current = token
         writeFileSync(path(source), `${token}\n`)
       }
-      setToken(issueToken(ALL_RIGHTS, Date.now() / 1000 + 16))
+      const refresh = () => setToken(issueToken(ALL_RIGHTS, Date.now() / 1000 + 6))
+      refresh()
+      const timer = setInterval(refresh, 500)
       const login = { [source]: source === 'token' ? async () => current : path(source) }
       const { app, queue, work, log } = openScene(t, { url: `amqp://${plain}`, ...login })
       const job = defineJob('job', { queue })
       app.handle(job, () => {})
-      const { finished } = await work()
+      const { finished } = await work().finally(() => clearInterval(timer))
       // The broker cancels the consumer when its connection gets a token that may not read.
       setToken(issueToken(['write']))
       await assert.rejects(finished, { name: 'Refused' })

@@ -52,7 +52,7 @@ async function announceSuccessor(t, clusterId) {
   return `amqp://127.0.0.1:${server.address().port}`
 }
 
-describe('enqueueing', { concurrency: true }, () => {
+describe('enqueueing', { concurrency: 3 }, () => {
   test('a bulk enqueue to a missing queue keeps its order', async (t) => {
     const { app, queue, work } = openScene(t)
     const job = defineJob('job', { queue })
@@ -89,7 +89,7 @@ describe('enqueueing', { concurrency: true }, () => {
     const job = defineJob('job', { queue })
     const stored = async () => (await api('GET', `queues/%2F/${queue}`)).messages
     await app.enqueue(job)
-    proxy.muted = true
+    proxy.filter = () => ''
     const all = Promise.all(range(5000).map(() => app.enqueue(job)))
     await until(async () => (await stored()) > 2048)
     assert.equal(await stored(), 2049)
@@ -104,7 +104,7 @@ describe('enqueueing', { concurrency: true }, () => {
     const { app, queue } = openScene(t, { url: proxy.url })
     const job = defineJob('job', { queue })
     await app.enqueue(job)
-    proxy.muted = true
+    proxy.filter = () => ''
     app.enqueueTimeout = 50
     await assert.rejects(app.enqueue(job), { name: 'Unknown', code: 'timeout' })
     proxy.close()
@@ -170,7 +170,7 @@ describe('enqueueing', { concurrency: true }, () => {
   })
 })
 
-describe('workers', { concurrency: true }, () => {
+describe('workers', { concurrency: 3 }, () => {
   test('a job retries with its own back-off, and dies with its causes', async (t) => {
     const { app, queue, work, log } = openScene(t)
     const job = defineJob('job', { queue, attempts: 3, backoff: (attempt) => attempt * 3 })
@@ -215,6 +215,14 @@ describe('workers', { concurrency: true }, () => {
     const status = await (await app.enqueue(job)).wait()
     assert.match(status.error, /^TimedOut: .* 20 ms/)
     assert.match(status.stackTrace, /Caused by: Error: the request was aborted/)
+  })
+
+  test('a success after the timeout counts', async (t) => {
+    const { app, queue, work } = openScene(t)
+    const job = defineJob('job', { queue, timeout: 1, attempts: 1 })
+    app.handle(job, async (_, running) => (await aborted(running)).name)
+    await work({ shutdownTimeout: 60_000 })
+    assert.equal(await (await app.enqueue(job)).result(), 'TimedOut')
   })
 
   test('a handler that ignores its timeout fails its job and stops the worker', async (t) => {
@@ -368,6 +376,21 @@ describe('workers', { concurrency: true }, () => {
     await next.work()
     assert.equal(await api('GET', path), undefined)
     await assert.rejects(next.app.schedule('often', job).run(), { name: 'Refused' })
+  })
+
+  test('a worker runs jobs while it cannot save its schedules', async (t) => {
+    const proxy = await openProxy(t, node.url)
+    // This turns the node's refusal into an answer that asks for another try.
+    proxy.filter = (data) =>
+      Buffer.from(data.toString('latin1').replace('bad_request', 'unavailable'), 'latin1')
+    const { app, queue, work, log } = openScene(t, { url: proxy.url })
+    const job = defineJob('job', { queue })
+    app.handle(job, () => 'ran').schedule('often', job)
+    const { finished } = await work()
+    assert.equal(await (await openScene(t).app.enqueue(job)).result(), 'ran')
+    assert.ok(log.some(({ message }) => /cannot save the schedules/.test(message)))
+    proxy.filter = (data) => data
+    await assert.rejects(finished, { name: 'Refused' })
   })
 
   test('middleware wraps enqueues and attempts in order', async (t) => {

@@ -64,14 +64,14 @@ export function managementOf(url) {
   }
 }
 
-/** Forwards connections to a node. While `muted` is set, it drops what the node sends. */
+/** Forwards connections to a node, and passes what the node sends through `filter`. */
 export async function openProxy(t, target) {
   const sockets = new Set()
-  const proxy = { muted: false }
+  const proxy = { filter: (data) => data }
   const server = createServer((client) => {
     const node = connect(Number(new URL(target).port), '127.0.0.1')
     client.pipe(node)
-    node.on('data', (data) => proxy.muted || client.write(data))
+    node.on('data', (data) => client.write(proxy.filter(data)))
     for (const socket of [client, node]) {
       sockets.add(socket)
       socket.on('error', () => {}).on('close', () => [client.destroy(), node.destroy()])

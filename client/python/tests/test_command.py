@@ -185,5 +185,5 @@ def test_only_a_flag_overrides_the_applications_logging(run):
     assert output == ""
     flags = ["--log-format", "text", "--log-level", "error"]
     _, output = run("empty:app", *flags, handlers=[logging.NullHandler()])
-    assert "CRITICAL triagemq: The worker cannot run" in output
+    assert "CRITICAL triagemq: Exiting: the App has no jobs" in output
     assert not logging.getLogger("triagemq.job").isEnabledFor(logging.WARNING)

@@ -18,7 +18,7 @@ from django.tasks.exceptions import TaskResultDoesNotExist
 from django.test import override_settings
 from worker_process import environment, read_until, worker_process
 
-from triagemq import App, InvalidJob, Refused, Reject
+from triagemq import App, Canceled, InvalidJob, Refused, Reject, Snooze
 from triagemq.django import get_app
 from triagemq.testing import Recorder, connect, run_worker
 
@@ -109,7 +109,7 @@ def test_all_kinds_of_parameters_work(tasks, recorder):
     ]
     recorder.drain()
     values = [get_app().ref(result.task.queue_name, result.id).result() for result in results]
-    assert values == [6, [1, [2], {"first": 3, "args": 4}], 5, "Hello, Ada"]
+    assert values == [6, [1, [2], {"first": 3, "args": 4}], 10, "Hello, Ada"]
 
 
 def test_refresh_works_after_a_drain(tasks, recorder):
@@ -132,6 +132,34 @@ def test_a_result_that_cannot_be_encoded_is_not_retried(tasks, recorder, heard):
     with pytest.raises(Reject, match="cannot be encoded"):
         recorder.drain()
     assert heard[-1] == ("finished", "FAILED")
+
+
+def test_an_async_task_is_canceled_at_its_timeout(tasks):
+    with changed_settings(OPTIONS={"timeout": 0.5}), Recorder(get_app()) as recorder:
+        tasks.hang.enqueue()
+        # On a busy machine, the time can be over before the task begins.
+        with pytest.raises((TimeoutError, Canceled)):
+            recorder.drain()
+
+
+def test_a_snooze_of_the_last_attempt_is_not_a_failure(tasks, heard):
+    with changed_settings(OPTIONS={"attempts": 1}), Recorder(get_app()) as recorder:
+        tasks.snooze.enqueue()
+        with pytest.raises(Snooze):
+            recorder.drain()
+    assert heard[-1] == ("finished", "READY")
+
+
+def test_a_failing_receiver_does_not_fail_the_task(tasks, recorder, request):
+    def fail(**_):
+        raise KeyError
+
+    signals.task_finished.connect(fail)
+    request.addfinalizer(lambda: signals.task_finished.disconnect(fail))
+    result = tasks.add.enqueue(1)
+    recorder.drain()
+    result.refresh()
+    assert result.return_value == 1
 
 
 def test_on_commit_waits_for_the_commit(tasks, heard):
@@ -207,6 +235,13 @@ def test_jobs_close_their_database_connections(queries, url):
         for job in (queries.plain, queries.asynchronous):
             assert job.enqueue().result(30) == "queried"
             assert queries.used[-1].connection is None
+
+
+def test_a_job_does_not_get_an_expired_connection(queries, recorder):
+    queries.query()
+    ref = queries.is_connected.enqueue()
+    recorder.drain()
+    assert ref.result() is False
 
 
 def test_a_drain_leaves_the_tests_transaction_open(queries, recorder):

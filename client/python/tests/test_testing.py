@@ -142,6 +142,14 @@ def test_drain_runs_a_unique_job_again_after_the_first_has_ended(recorder, echo)
         assert ref.result() == value
 
 
+def test_drain_remembers_an_idempotency_key(recorder, echo):
+    echo.using(idempotency_key="k").enqueue()
+    recorder.drain()
+    echo.using(idempotency_key="k").enqueue()
+    with pytest.raises(NeedsBroker, match="idempotency_key"):
+        recorder.drain()
+
+
 def test_drain_does_not_invent_the_outcome_of_a_batch(app, recorder, echo):
     app.enqueue_batch([echo.prepare()], then=echo.prepare())
     with pytest.raises(NeedsBroker, match="batch"):

@@ -92,7 +92,7 @@ def run(app: App, flags: argparse.Namespace) -> int:
                 _start_health_check(stack, worker, *flags.health)
             worker.run()
     except Error as error:
-        log.critical("The worker cannot run: %s", error)
+        log.critical("Exiting: %s", error)
         return _EXIT_USAGE if isinstance(error, ConfigurationError) else _EXIT_FAILED
     log.info("The worker has stopped.")
     return 0

@@ -70,9 +70,9 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
 
     def _add_handler(self, task: Task) -> None:
         def handle(job: Job, /, **arguments: Any) -> Any:
-            return conversion.run(
-                task.using(queue_name=job.queue, backend=self.alias), job, arguments
-            )
+            sent = task.using(queue_name=job.queue, backend=self.alias)
+            timeout = self.app.queues[job.queue].handlers[job.name].timeout
+            return conversion.run(sent, job, arguments, timeout)
 
         with _shared_lock:
             if task.module_path in self._tasks:

@@ -1,5 +1,6 @@
 """How a Django task and its result correspond to a job and its status."""
 
+import asyncio
 import inspect
 import os
 import re
@@ -8,6 +9,7 @@ import traceback
 from collections.abc import Sequence
 from typing import Any
 
+from asgiref.sync import async_to_sync
 from django.tasks import Task, TaskContext, TaskResult, TaskResultStatus
 from django.tasks.base import TaskError
 from django.tasks.signals import task_finished, task_started
@@ -40,7 +42,7 @@ def name_arguments(task: Task, args: Sequence[Any], kwargs: dict[str, Any]) -> d
     return {_POSITIONAL: args} | kwargs
 
 
-def run(task: Task, job: Job, arguments: dict[str, Any]) -> Any:
+def run(task: Task, job: Job, arguments: dict[str, Any], timeout: float | None) -> Any:
     """Runs one attempt of a task, and sends Django's signals."""
     args = arguments.pop(_POSITIONAL, [])
     worker_ids = [_UNKNOWN_WORKER] * (job.attempt - 1) + [f"{socket.gethostname()}:{os.getpid()}"]
@@ -52,7 +54,7 @@ def run(task: Task, job: Job, arguments: dict[str, Any]) -> Any:
     task_started.send(sender, task_result=result)
     context = [TaskContext(task_result=result)] if task.takes_context else []
     try:
-        value = _as_json(task.call(*context, *args, **arguments))
+        value = _as_json(_call(task, [*context, *args], arguments, timeout))
     except BaseException as error:
         is_last = isinstance(error, Reject) or (job.last_attempt and not isinstance(error, Snooze))
         result.errors.append(_error_from_exception(error))
@@ -103,6 +105,13 @@ def update(result: TaskResult, **fields: Any) -> None:
     """Changes a result. Its class is frozen, so Django's own back ends do the same."""
     for name, value in fields.items():
         object.__setattr__(result, name, value)
+
+
+def _call(task: Task, args: list[Any], kwargs: dict[str, Any], timeout: float | None) -> Any:
+    if not inspect.iscoroutinefunction(task.func):
+        return task.call(*args, **kwargs)
+    # The task gets its own event loop, and its queries run in this thread.
+    return async_to_sync(asyncio.wait_for)(task.acall(*args, **kwargs), timeout)
 
 
 def _as_json(value: object) -> Any:

@@ -1,5 +1,9 @@
-from django.db import transaction
+import asyncio
+import functools
+
 from django.tasks import task
+
+from triagemq import Snooze
 
 
 class OutOfStock(Exception):
@@ -21,10 +25,24 @@ def variadic(first, /, *args, **kwargs):
     return [first, args, kwargs]
 
 
+def with_factor(function):
+    return functools.wraps(function)(lambda *args: function(2, *args))
+
+
 @task
-@transaction.atomic
-def decorated(n):
-    return n
+@with_factor
+def decorated(factor, n):
+    return factor * n
+
+
+@task
+async def hang():
+    await asyncio.Event().wait()
+
+
+@task
+def snooze():
+    raise Snooze(1)
 
 
 @task(takes_context=True)

@@ -22,3 +22,8 @@ def plain():
 @app.job("async-query")
 async def asynchronous():
     return await sync_to_async(query)()
+
+
+@app.job("is-connected")
+def is_connected():
+    return connection.connection is not None

@@ -3,11 +3,17 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { App } from './app.js'
+import { checkOptions, integer, ofType, type Rules } from './options.js'
+import type { Worker, WorkerOptions } from './worker.js'
 
-const startTimeoutMillis = 60_000
-const stderrCharsMax = 4096
+const START_TIMEOUT = 60_000
+const MAX_STDERR_CHARACTERS = 4096
 
 export interface NodeOptions {
+  /** An app that uses the node until it stops, whatever URL and token the app was given. */
+  app?: App
   /** The number of nodes. The default is 1. */
   nodes?: number
   /** The server's executable. The default is `$TRIAGEMQ_BINARY`, or `triagemq` from the path. */
@@ -19,6 +25,13 @@ export interface NodeOptions {
   env?: boolean
 }
 
+const rules: Rules<NodeOptions> = {
+  app: { expected: 'an App', accepts: (value) => typeof (value as App)?.worker === 'function' },
+  nodes: integer(1, 9),
+  binary: ofType('string'),
+  env: ofType('boolean'),
+}
+
 /** A broker with empty data, on free ports of the loopback interface. */
 export interface TestNode extends AsyncDisposable {
   /** The AMQP URL of the first node. */
@@ -28,7 +41,9 @@ export interface TestNode extends AsyncDisposable {
   /** The HTTP URL of each node. It includes the user and the password. */
   readonly http: string[]
   readonly dataDir: string
-  /** Stops the broker and deletes its data. The end of this process does the same. */
+  /** Runs the handlers of the option `app` in this process. It resolves when they take jobs. */
+  startWorker(options?: WorkerOptions): Promise<Worker>
+  /** Stops the workers and the broker, and deletes its data. So does the end of this process. */
   stop(): Promise<void>
 }
 
@@ -40,7 +55,8 @@ interface Addresses {
 
 /** Starts a broker, and resolves when it accepts jobs. */
 export async function startNode(options: NodeOptions = {}): Promise<TestNode> {
-  const { nodes = 1, binary = process.env.TRIAGEMQ_BINARY || 'triagemq', env = true } = options
+  checkOptions(options, rules, 'startNode()')
+  const { app, nodes = 1, binary = process.env.TRIAGEMQ_BINARY || 'triagemq', env = true } = options
   const child = spawn(binary, ['dev', '--nodes', String(nodes), '--for-tests'])
   const closed = new Promise((resolve) => child.once('close', resolve))
   const addresses = await readAddresses(child, binary)
@@ -50,32 +66,67 @@ export async function startNode(options: NodeOptions = {}): Promise<TestNode> {
 
   // A test that forgets to stop the node still ends. The node then sees its input close.
   for (const handle of [child, child.stdin, child.stdout, child.stderr]) (handle as Socket).unref()
-  let stopped: Promise<unknown> | undefined
-  const stop = async () => {
-    if (!stopped) {
-      stopped = closed
+  const { amqp: urls, data_dir: dataDir } = addresses
+  const redirected = app && (await redirect(app, urls))
+
+  async function startWorker(workerOptions?: WorkerOptions): Promise<Worker> {
+    if (!redirected) throw new TypeError('startWorker() needs the option app of startNode().')
+    return redirected.startWorker(workerOptions)
+  }
+
+  async function stopOnce(): Promise<void> {
+    try {
+      await redirected?.restore()
+    } finally {
       restoreEnv()
       child.ref()
       child.stdin.destroy()
+      await closed
     }
-    await stopped
   }
-  const { amqp: urls, data_dir: dataDir } = addresses
-  return { url: urls[0], urls, http, dataDir, stop, [Symbol.asyncDispose]: stop }
+
+  let stopped: Promise<void> | undefined
+  const stop = () => (stopped ??= stopOnce())
+  return { url: urls[0], urls, http, dataDir, startWorker, stop, [Symbol.asyncDispose]: stop }
+}
+
+/** Points an app at the node. Restoring it throws the error of a worker that has failed. */
+async function redirect(app: App, url: string[]) {
+  const { connection } = app
+  await app.close()
+  app.connection = { url }
+  const runs = new Map<Worker, Promise<void>>()
+  return {
+    async startWorker(options?: WorkerOptions): Promise<Worker> {
+      const worker = app.worker(options)
+      const run = worker.run()
+      do await Promise.race([run, sleep(10)])
+      while (worker.health.state === 'starting')
+      if (worker.health.state !== 'running') await run
+      runs.set(worker, run)
+      return worker
+    },
+    async restore(): Promise<void> {
+      await Promise.all([...runs.keys()].map((worker) => worker.stop()))
+      await app.close()
+      app.connection = connection
+      await Promise.all(runs.values())
+    },
+  }
 }
 
 function readAddresses(child: ChildProcessWithoutNullStreams, binary: string): Promise<Addresses> {
   return new Promise((resolve, reject) => {
     let stderr = ''
     child.stderr.on('data', (chunk) => {
-      stderr = (stderr + chunk).slice(-stderrCharsMax)
+      stderr = (stderr + chunk).slice(-MAX_STDERR_CHARACTERS)
     })
     const fail = (reason: string) => {
       clearTimeout(timer)
       child.kill()
       reject(new Error(`cannot start a node with ${binary}: ${reason}\n${stderr}`.trim()))
     }
-    const timer = setTimeout(fail, startTimeoutMillis, 'it was not ready within a minute')
+    const timer = setTimeout(fail, START_TIMEOUT, 'it was not ready within a minute')
     child.once('error', ({ message }) => {
       fail(`${message}; put triagemq on the path, or set TRIAGEMQ_BINARY to its location`)
     })

@@ -1,0 +1,2 @@
+export { type NodeOptions, startNode, type TestNode } from './testing-node.js'
+export { NeedsBroker, type RecordedJob, Recorder } from './testing-recorder.js'

@@ -1,0 +1,92 @@
+// This entry point needs only fetch. It must import nothing from Node.js, even indirectly.
+
+import type { Jobs } from './bulk.js'
+import { type Batch, type BatchOptions, Client } from './client.js'
+import type { PreparedJob } from './definition.js'
+import { type FetchConnection, HttpNodes } from './fetch-nodes.js'
+import { BulkHttpSender, HttpSender } from './fetch-sender.js'
+import { check, checkOptions, millis, type Rules, shortText } from './options.js'
+import { type QueueOptions, type QueueSettings, settingsOf } from './queue.js'
+import type { JobRef } from './ref.js'
+import { connectionRules } from './settings.js'
+
+export type { Batch, BatchOptions, Middleware } from './client.js'
+export {
+  defineJob,
+  type EnqueueOptions,
+  type JobDefinition,
+  type JobOptions,
+  type PreparedJob,
+} from './definition.js'
+export {
+  BulkError,
+  JobFailed,
+  NotSent,
+  Refused,
+  TimedOut,
+  TriageMQError,
+  Unknown,
+} from './errors.js'
+export type { QueueOptions } from './queue.js'
+export type { JobRef, JobStatus } from './ref.js'
+
+export interface FetchAppOptions extends FetchConnection {
+  /** How many milliseconds an enqueue waits for its confirm. The default is 30 seconds. */
+  enqueueTimeout?: number
+}
+
+const rules: Rules<FetchAppOptions> = {
+  url: connectionRules.url,
+  token: connectionRules.token,
+  enqueueTimeout: millis(1),
+}
+
+/** Enqueues jobs and reads their status over HTTP. It holds no connection, so it needs no close. */
+export class FetchApp extends Client {
+  readonly #nodes: HttpNodes
+  readonly #queues: Map<string, QueueSettings>
+  readonly #sender: HttpSender
+
+  constructor(options: FetchAppOptions | string | readonly string[] = {}) {
+    const isUrl = typeof options === 'string' || Array.isArray(options)
+    const given = (isUrl ? { url: options } : options) as FetchAppOptions
+    checkOptions(given, rules, 'FetchApp')
+    const nodes = new HttpNodes(given)
+    const queues = new Map<string, QueueSettings>()
+    const sender = new HttpSender(nodes, queues)
+    super(sender, given.enqueueTimeout)
+    this.#nodes = nodes
+    this.#queues = queues
+    this.#sender = sender
+  }
+
+  /** Sets the options with which a queue is created if it is missing. */
+  queue(name: string, options: QueueOptions): this {
+    check(name, shortText, 'The name of a queue')
+    if (this.#queues.has(name)) throw new TypeError(`Queue ${name} already has settings.`)
+    this.#queues.set(name, settingsOf(name, options))
+    return this
+  }
+
+  override enqueueMany<Result>(jobs: Jobs<Result>): Promise<JobRef<Result>[]> {
+    return this.#bulkClient().enqueueMany(jobs)
+  }
+
+  override enqueueBatch<Result>(
+    members: Jobs,
+    completion: PreparedJob<Result>,
+    options?: BatchOptions,
+  ): Promise<Batch<Result>> {
+    return this.#bulkClient().enqueueBatch(members, completion, options)
+  }
+
+  // Only the jobs of one call share HTTP requests. An edge runtime cancels the I/O of an incoming
+  // request when that request ends, which would strand the jobs of any other caller.
+  #bulkClient(): Client {
+    const isReplaced = this.sender !== this.#sender // A test's recorder does this.
+    const sender = isReplaced ? this.sender : new BulkHttpSender(this.#nodes, this.#queues)
+    const client = new Client(sender, this.enqueueTimeout)
+    client.middleware.push(...this.middleware)
+    return client
+  }
+}

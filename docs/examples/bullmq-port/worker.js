@@ -1,0 +1,3 @@
+import { app } from './handlers.js'
+
+await app.run({ concurrency: 8 })

@@ -7,7 +7,6 @@ import { type FetchConnection, HttpNodes } from './fetch-nodes.js'
 import { BulkHttpSender, HttpSender } from './fetch-sender.js'
 import { check, checkOptions, millis, type Rules, shortText } from './options.js'
 import { type QueueOptions, type QueueSettings, settingsOf } from './queue.js'
-import type { JobRef } from './ref.js'
 import { connectionRules } from './settings.js'
 
 export type { Batch, BatchOptions, Middleware } from './client.js'
@@ -68,7 +67,7 @@ export class FetchApp extends Client {
     return this
   }
 
-  override enqueueMany<Result>(jobs: Jobs<Result>): Promise<JobRef<Result>[]> {
+  override enqueueMany<One extends PreparedJob>(jobs: Jobs<One>) {
     return this.#bulkClient().enqueueMany(jobs)
   }
 

@@ -16,6 +16,7 @@ import (
 // languages has a row for each library.
 var languages = []language{
 	{name: "go", command: goDriver},
+	{name: "python", command: pythonDriver("pydriver/driver.py")},
 	{name: "typescript", command: nodeDriver("tsdriver/driver.mjs")},
 }
 

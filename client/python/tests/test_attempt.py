@@ -95,13 +95,24 @@ def test_timeouts():
     def reports(job):
         eventually(job.progress)
 
-    def returns_late(job):
-        eventually(lambda: job.should_stop)
-
-    for handler in (waits, reports, returns_late):
+    for handler in (waits, reports):
         outcome = run(handler, timeout=0.01)
         assert outcome.kind == "retry"
         assert outcome.report.startswith(b"TimeoutError: the job has exceeded its timeout of 0.01")
+
+
+def test_a_handler_that_returns_after_its_timeout_has_succeeded():
+    def handler(job):
+        job._control.deadline = 0
+        return job.should_stop
+
+    outcome = run(handler, timeout=3600)
+    assert (outcome.kind, outcome.report) == ("succeeded", b"true")
+
+
+def test_the_result_of_a_handler_that_was_stopped_is_ignored():
+    attempt = attempt_of(lambda: attempt.stop("the job has been canceled"))
+    assert attempt.run().kind == "stopped"
 
 
 def test_async_steps_resume_and_keep_unknown_names():

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 import pika
 import pytest
 from core_support import (
+    PATIENCE,
     Proxy,
     api,
     declare,
@@ -21,6 +22,8 @@ from core_support import (
     unused_port,
 )
 
+import triagemq.enqueue
+import triagemq.publisher
 from triagemq import (
     App,
     BulkError,
@@ -261,7 +264,8 @@ def test_a_caller_that_is_canceled_before_the_send_stores_nothing(node, queue):
     assert take_numbers(node.url, queue) == [1]
 
 
-def test_a_superseded_cluster_is_not_used(node, queue):
+@pytest.mark.parametrize("supersedes", [True, False])
+def test_a_learned_address_of_another_cluster_is_not_used(node, queue, supersedes):
     with plain_channel(node.url) as channel:
         cluster_id = channel.connection._impl.server_properties["cluster_id"]
 
@@ -269,7 +273,10 @@ def test_a_superseded_cluster_is_not_used(node, queue):
         _, start = pika.frame.decode_frame(data)
         if not isinstance(getattr(start, "method", None), pika.spec.Connection.Start):
             return data
-        start.method.server_properties |= {"cluster_id": "new", "supersedes": [cluster_id]}
+        start.method.server_properties |= {
+            "cluster_id": "new",
+            "supersedes": [cluster_id] * supersedes,
+        }
         return start.marshal()
 
     with Proxy(node.url) as proxy:
@@ -282,8 +289,58 @@ def test_a_superseded_cluster_is_not_used(node, queue):
     def is_left():
         with pytest.raises(NotSent) as caught:
             job.using(enqueue_timeout=0.2).enqueue(n=1)
-        return "replaced by a promoted site" in str(caught.value)
+        return ("replaced by a promoted site" if supersedes else "another cluster") in str(
+            caught.value
+        )
 
     with app:
         eventually(is_left)
     assert take_numbers(node.url, queue) == [0]
+
+
+def test_only_the_jobs_within_the_window_are_in_doubt_after_a_lost_connection(
+    node, queue, monkeypatch
+):
+    monkeypatch.setattr(triagemq.publisher, "_UNCONFIRMED_MAX", 2)
+    address = node.url.split("@")[1].strip("/").encode()
+    with Proxy(node.url) as proxy, App(proxy.url) as app:
+        proxy.rewrite = lambda data: data.replace(address, b"x" * len(address))  # hides the node
+        job = app.remote("count", queue=queue)
+        job.enqueue()
+        proxy.drop_replies()
+        sent = [app.sender.send(job.prepare(), PATIENCE) for _ in range(3)]
+        eventually(lambda: length(node, queue) >= 3)
+        proxy.cut()
+        eventually(lambda: proxy.connections > 1)
+    assert [type(future.exception(PATIENCE)) for future in sent] == [Unknown, Unknown, NotSent]
+
+
+def test_bulk_waits_for_only_one_timeout_in_an_outage(monkeypatch):
+    monkeypatch.setattr(triagemq.enqueue, "_CHUNK_JOBS", 1)
+    with unused_port() as port, App(f"amqp://127.0.0.1:{port}", enqueue_timeout=0.01) as app:
+        with pytest.raises(BulkError, match="2 of 2") as caught:
+            app.enqueue_many([app.remote("a").prepare()] * 2)
+    assert "an earlier one failed" in str(caught.value.outcomes[1])
+
+
+def test_only_the_first_refused_login_is_final(node, queue):
+    passwords = iter(["wrong", "guest", "wrong"])
+    with App(node.url, token=lambda: next(passwords, "guest")) as app:
+        job = app.remote("count", queue=queue)
+        with pytest.raises(Refused):
+            job.enqueue()
+        job.enqueue()
+        app.close()
+        job.enqueue()
+
+
+def test_an_unanswered_cancellation_is_unknown(node, queue):
+    with Proxy(node.url) as proxy, App(proxy.url) as app:
+        ref = app.ref(queue, "id")
+        with pytest.raises(JobNotFound):
+            ref.status()
+        proxy.drop_replies()
+        app.enqueue_timeout = 0.05
+        with pytest.raises(Unknown):
+            ref.cancel()
+        proxy.cut()

@@ -20,6 +20,7 @@ from core_support import (
 import triagemq.amqp
 import triagemq.worker
 from triagemq import App, ConfigurationError, Error, JobFailed, Snooze, Worker, WorkerStuck
+from triagemq.session import Session
 
 long = pytest.mark.skipif(not os.environ.get("TRIAGEMQ_TEST_LONG"), reason="a long test")
 
@@ -137,6 +138,35 @@ def test_a_job_that_outlasts_the_shutdown_keeps_its_attempt(app, queue):
     assert attempts == [1, 1]
 
 
+def test_a_shutdown_starts_no_prefetched_job(node, app, queue):
+    started, release = [], threading.Event()
+
+    @app.job("a", queue=queue)
+    def handler(n):
+        started.append(n)
+        release.wait(PATIENCE)
+
+    refs = app.enqueue_many(map(handler.prepare, range(2)))
+    with working(app, concurrency=1, prefetch=2) as worker:
+        eventually(lambda: started and refs[1].status().state == "unacked")
+        worker.stop()
+        eventually(lambda: worker.state == "draining")
+        release.set()
+    assert started == [0]
+    assert [ref.status().state for ref in refs] == ["succeeded", "ready"]
+
+
+def test_an_idle_worker_asks_its_node_for_a_sign_of_life(node, queue, monkeypatch):
+    replies, flow_ok = [], pika.frame.Method(1, pika.spec.Channel.FlowOk(True)).marshal()
+    with Proxy(node.url) as proxy, App(proxy.url) as app:
+        app.job("a", queue=queue)(lambda: None)
+        with working(app):
+            proxy.rewrite = lambda data: replies.append(data) or data
+            monkeypatch.setattr(triagemq.amqp, "_SILENT_TICKS_MAX", 1_000_000)
+            monkeypatch.setattr(triagemq.amqp, "_TICK_SECONDS", 0.01)
+            eventually(lambda: flow_ok in b"".join(replies))
+
+
 def test_arun_uses_the_loop_of_its_caller(app, queue):
     loops = []
 
@@ -234,6 +264,24 @@ def test_a_worker_saves_and_deletes_schedules(node, app, queue):
         later.schedule("61 * * * *", tick.prepare(n=5))
         with pytest.raises(triagemq.Refused):
             Worker(later).run()
+
+
+def test_jobs_run_while_the_schedules_cannot_be_saved(node, app, queue, monkeypatch):
+    ask, is_available = Session.ask, threading.Event()
+
+    async def ask_unless_unavailable(session, question, *args):
+        if question == "triagemq.schedule" and not is_available.is_set():
+            raise triagemq.amqp.Closed("the node is short of memory")
+        return await ask(session, question, *args)
+
+    monkeypatch.setattr(Session, "ask", ask_unless_unavailable)
+    tick = app.job("tick", queue=queue)(lambda: 1)
+    app.schedule("@yearly", tick.prepare())
+    with working(app):
+        assert tick.enqueue().result(PATIENCE) == 1
+        is_available.set()
+        name = f"app:{queue}:tick"
+        eventually(lambda: name in [s["name"] for s in api(node.http, "GET", "schedules/%2F")])
 
 
 def test_a_worker_does_not_start_with_settings_that_cannot_take_effect(node, app, queue):

@@ -134,7 +134,6 @@ class Attempt:
                 result = self.handler.call(self.job, self.job.args)
                 if inspect.iscoroutine(result):  # A plain decorator hides an async function.
                     result = asyncio.run(result)
-                self.job.progress()
         except BaseException as error:
             return self.failure(error)
         return self._success(result)
@@ -150,7 +149,6 @@ class Attempt:
                     await blocks.enter_async_context(middleware.aattempt(self.job))
                 async with asyncio.timeout(self.handler.timeout):
                     result = await self.handler.call(self.job, self.job.args)
-                self.job.progress()
         except BaseException as error:
             return self.failure(error)
         finally:
@@ -158,6 +156,9 @@ class Attempt:
         return self._success(result)
 
     def _success(self, result: object) -> Outcome:
+        # A handler that returns after its timeout has done its work, so it must not run again.
+        if self.control.stop_reason:
+            return Outcome("stopped", _text(self.control.stop_reason))
         try:
             return Outcome("succeeded", b"" if result is None else encoding.encode(result))
         except ValueError as error:

@@ -44,9 +44,10 @@ class Consumer:
         self.accept = accept
         self.is_consuming = False
         self._inflow: Inflow | None = None
+        self._has_saved_schedules = False
 
     async def set_up(self, session: Session) -> None:
-        """Checks the queue against the App, and saves its subscriptions and schedules."""
+        """Checks the queue against the App, and binds its subscriptions."""
         queue = self.queue
         session.require("triagemq.checkpoints")
         answer = await session.describe(queue)
@@ -68,8 +69,14 @@ class Consumer:
         if problems:
             raise ConfigurationError("\n".join(problems))
         await self._bind(session)
+
+    async def save_schedules(self, session: Session) -> None:
+        if self._has_saved_schedules:
+            return
+        queue = self.queue
         body = {"types": list(queue.handlers), "schedules": list(queue.schedules.values())}
         saved = await session.ask("triagemq.schedule", queue.name, {}, encoding.encode(body))
+        self._has_saved_schedules = True
         for warning in saved.get("warnings") or []:
             log.warning("%s", warning)
 

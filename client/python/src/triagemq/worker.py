@@ -152,30 +152,43 @@ class Worker:
     async def _consume(self, link: Link) -> None:
         for consumer in self._consumers:
             await self._repeat(link, consumer.set_up)
+            # An alarm can keep schedules from being saved, and it may last until the jobs are done.
+            with suppress(Closed):
+                await consumer.save_schedules(await link.session())
         starts = [partial(c.start, prefetch=self._prefetch) for c in self._consumers]
         ends = [await self._repeat(link, start) for start in starts]
         self._phase = "running"
         names = ", ".join(self.queues)
         log.info("Running up to %d jobs at a time from: %s", self.concurrency, names)
 
-        async def resume(queue: str, start: Callable[..., Awaitable[asyncio.Event]]) -> None:
-            ended = ends[self.queues.index(queue)]
+        async def resume(
+            queue: str, start: Callable[[Session], Awaitable[asyncio.Event]], ended: asyncio.Event
+        ) -> None:
             while True:
                 await ended.wait()
-                ended = await self._repeat(link, start)
+                ended = await self._repeat(link, start, despite=(Closed, Refused))
                 log.info("Resumed queue %s.", queue)
 
-        await asyncio.gather(*map(resume, self.queues, starts))
+        saving = [self._repeat(link, consumer.save_schedules) for consumer in self._consumers]
+        tasks = [asyncio.create_task(c) for c in (*map(resume, self.queues, starts, ends), *saving)]
+        try:
+            await asyncio.gather(*tasks)
+        finally:
+            for task in tasks:
+                task.cancel()
 
-    async def _repeat(self, link: Link, action: Callable[[Session], Awaitable[T]]) -> T:
-        """Repeats an action until it succeeds. Only at the worker's start is a refusal final."""
+    async def _repeat(
+        self,
+        link: Link,
+        action: Callable[[Session], Awaitable[T]],
+        despite: tuple[type[Exception], ...] = (Closed,),
+    ) -> T:
+        """Repeats an action until it succeeds, or fails with an error that is not in `despite`."""
         failures, logged = 0, ""
         while True:
             try:
                 return await action(await link.session())
-            except (Closed, Refused) as error:
-                if isinstance(error, Refused) and self._phase == "starting":
-                    raise
+            except despite as error:
                 if sorted(str(error)) != sorted(logged):  # The nodes are listed in any order.
                     logged = str(error)
                     log.warning("Waiting for the cluster: %s", error)

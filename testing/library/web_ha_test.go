@@ -26,6 +26,7 @@ const (
 	webRequests = 10_000
 	webClients  = 32
 	webForks    = 3
+	webThreads  = 8
 )
 
 // TestHAGunicorn also has the master fork a new process after each kill.
@@ -33,7 +34,7 @@ func TestHAGunicorn(t *testing.T) {
 	python := servers.Python(t)
 	w := newWebTest(t, "python")
 	w.env = append(w.env, servers.PythonPath(t), "HOME="+t.TempDir())
-	master := w.start(python, "-m", "gunicorn", "--preload", "--workers", fmt.Sprint(webForks), "--threads", "8",
+	master := w.start(python, "-m", "gunicorn", "--preload", "--workers", fmt.Sprint(webForks), "--threads", fmt.Sprint(webThreads),
 		"--timeout", "600", "--bind", w.address(), "web:application")
 	w.killEachNode(func() { check(t, master.Signal(syscall.SIGTTIN)) })
 
@@ -57,6 +58,7 @@ func TestHABundledNodeServer(t *testing.T) {
 type webTest struct {
 	*project
 	cluster *harness.Cluster
+	proxy   *proxy
 	port    int
 
 	mu        sync.Mutex     // guards values and processes
@@ -65,12 +67,14 @@ type webTest struct {
 }
 
 func newWebTest(t *testing.T, programs string) *webTest {
-	c := harness.Start(t, 3)
+	c := openCluster(t, "--advertise-host", proxyHost, "--peer-advertise-host", "127.0.0.1")
+	p := openProxy(t, c.Nodes)
+	check(t, c.AwaitReady(within(t)))
 	check(t, c.AwaitVoters(within(t)))
 	lease := must(ports.Take(1))(t)
 	t.Cleanup(lease.Close)
 	return &webTest{
-		project: newProject(t, programs, c.Nodes[0].URL()), cluster: c, port: lease.Ports[0],
+		project: newProject(t, programs, "amqp://guest:guest@"+proxyAddr(c.Nodes[0])), cluster: c, proxy: p, port: lease.Ports[0],
 		values: map[string]int{}, processes: map[string]bool{},
 	}
 }
@@ -79,6 +83,9 @@ func (w *webTest) address() string { return fmt.Sprint("127.0.0.1:", w.port) }
 
 // killEachNode sends a third of the requests for each node, and kills the node among them. It
 // restarts the node only when they have all been answered.
+//
+// A kill alone rarely falls between the storing of a job and its confirm, so a library that stores
+// such jobs twice could pass. The proxy therefore drops the confirms just before each kill.
 func (w *webTest) killEachNode(afterKill func()) {
 	eventually(w.T, func() error {
 		conn, err := net.Dial("tcp", w.address())
@@ -91,8 +98,13 @@ func (w *webTest) killEachNode(afterKill func()) {
 	for i, n := range nodes {
 		first, end := i*webRequests/len(nodes), (i+1)*webRequests/len(nodes)
 		began := time.Now()
-		w.sendRequests(first, end, func() {
+		middle := first + (end-first)/3
+		w.sendRequests(first, middle, func() {})
+		w.proxy.dropReplies()
+		w.sendRequests(middle, end, func() {
+			w.awaitStored(middle + webThreads)
 			n.Kill()
+			w.proxy.closeConnections()
 			afterKill()
 		})
 		w.Logf("%d requests took %v with the kill of %s", end-first, time.Since(began).Round(time.Millisecond), n.Name)
@@ -104,9 +116,18 @@ func (w *webTest) killEachNode(afterKill func()) {
 	w.expectStoredJobs()
 }
 
-// sendRequests sends the values from first to end-1. It calls fault after a third of them, while
-// others are in flight.
-func (w *webTest) sendRequests(first, end int, fault func()) {
+func (w *webTest) awaitStored(jobs int) {
+	eventually(w.T, func() error {
+		stored, err := harness.QueueLength(w.cluster.Nodes[0], queueOf(w.T))
+		if err == nil && stored < jobs {
+			return fmt.Errorf("%d jobs are stored, want %d", stored, jobs)
+		}
+		return err
+	})
+}
+
+// sendRequests sends the values from first to end-1, and calls meanwhile once it has begun.
+func (w *webTest) sendRequests(first, end int, meanwhile func()) {
 	ctx, fail := context.WithCancelCause(w.Context())
 	values := make(chan int, end-first)
 	for value := first; value < end; value++ {
@@ -114,13 +135,9 @@ func (w *webTest) sendRequests(first, end int, fault func()) {
 	}
 	close(values)
 	var clients sync.WaitGroup
-	isFaultDue := make(chan struct{})
 	for range webClients {
 		clients.Go(func() {
 			for value := range values {
-				if value == first+(end-first)/3 {
-					close(isFaultDue)
-				}
 				if err := w.request(ctx, value); err != nil {
 					fail(fmt.Errorf("request %d: %w", value, err))
 				}
@@ -129,8 +146,7 @@ func (w *webTest) sendRequests(first, end int, fault func()) {
 	}
 	defer clients.Wait()
 	defer fail(nil)
-	<-isFaultDue
-	fault()
+	meanwhile()
 	clients.Wait()
 	check(w.T, context.Cause(ctx))
 }

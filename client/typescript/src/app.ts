@@ -167,6 +167,9 @@ export class App extends Client {
     check(registration.handler, ofType('function'), `The handler of ${name}`)
     const handlers = this.handlers.get(queue) ?? new Map<string, Registration>()
     if (handlers.has(name)) throw new TypeError(`Queue ${queue} already has a handler for ${name}.`)
+    if (this.workers.size > 0 && (handlers.size === 0 || registration.isEvent)) {
+      this.logger.warn('a handler was added too late for the running worker', { job: name, queue })
+    }
     this.handlers.set(queue, handlers.set(name, registration))
     return this
   }

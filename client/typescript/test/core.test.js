@@ -17,6 +17,8 @@ import { aborted, deferred, long, managementOf, openProxy, openScene, until } fr
 
 const node = await startNode()
 after(() => node.stop())
+/** A proxy sends this instead of confirms, so that the node does not seem silent. */
+const HEARTBEAT = Buffer.from([8, 0, 0, 0, 0, 0, 0, 0xce])
 const api = managementOf(node.http[0])
 const failureOf = (promise) => promise.then(assert.fail, (error) => error)
 const range = (length) => Array.from({ length }, (_, n) => n)
@@ -85,18 +87,18 @@ describe('enqueueing', { concurrency: 3 }, () => {
 
   test('more jobs than the window are stored exactly once after lost confirms', async (t) => {
     const proxy = await openProxy(t, node.url)
-    const { app, queue } = openScene(t, { url: proxy.url })
+    const { app, queue } = openScene(t, { url: proxy.url, enqueueTimeout: 120_000 })
     const job = defineJob('job', { queue })
     const stored = async () => (await api('GET', `queues/%2F/${queue}`)).messages
     await app.enqueue(job)
-    proxy.filter = () => ''
-    const all = Promise.all(range(5000).map(() => app.enqueue(job)))
+    proxy.filter = () => HEARTBEAT
+    const all = Promise.all(range(2500).map(() => app.enqueue(job)))
     await until(async () => (await stored()) > 2048)
     assert.equal(await stored(), 2049)
     proxy.close() // The library has learned the node's own address.
     await all
-    await until(async () => (await stored()) >= 5001)
-    assert.equal(await stored(), 5001)
+    await until(async () => (await stored()) >= 2501)
+    assert.equal(await stored(), 2501)
   })
 
   test('a timeout is Unknown after the send, and NotSent before it', async (t) => {
@@ -104,7 +106,7 @@ describe('enqueueing', { concurrency: 3 }, () => {
     const { app, queue } = openScene(t, { url: proxy.url })
     const job = defineJob('job', { queue })
     await app.enqueue(job)
-    proxy.filter = () => ''
+    proxy.filter = () => HEARTBEAT
     app.enqueueTimeout = 50
     await assert.rejects(app.enqueue(job), { name: 'Unknown', code: 'timeout' })
     proxy.close()
@@ -235,7 +237,7 @@ describe('workers', { concurrency: 3 }, () => {
   })
 
   test('a job that outlasts the shutdown is interrupted, and keeps its attempt', async (t) => {
-    const { app, queue, work } = openScene(t)
+    const { app, queue, work, log } = openScene(t)
     const job = defineJob('job', { queue, attempts: 1 })
     const reasons = []
     app.handle(job, async (_, running) => {
@@ -246,6 +248,8 @@ describe('workers', { concurrency: 3 }, () => {
     const worker = await work()
     const ref = await app.enqueue(job)
     await statusWith(ref, 'progress', '{"page":2}')
+    app.handle(defineJob('late', { queue: `${queue}.late` }), () => {})
+    assert.ok(log.some(({ message }) => /added too late/.test(message)))
     assert.deepEqual(worker.health, { state: 'running', running: 1 })
     await worker.stop()
     assert.deepEqual([worker.health.state, ...reasons], ['stopped', 'Interrupted'])

@@ -47,7 +47,8 @@ const SHORTEST_TRY = 500
 /** An upload gets extra time, as if the link had a speed of 1 MB/s. */
 const CHARACTERS_PER_MILLISECOND = 1000
 /** After these errors of Node.js, Bun and their TLS libraries, no request has left the process. */
-const NEVER_CONNECTED = /^(ECONNREFUSED|ConnectionRefused|ENOTFOUND|EAI_AGAIN|ERR_SSL_WRONG)|CERT/
+const NEVER_CONNECTED =
+  /^(ECONNREFUSED|ConnectionRefused|ENOTFOUND|EAI_AGAIN|ERR_SSL_WRONG)|CERT|_LEAF_/
 
 export class HttpNodes {
   readonly #connection: FetchConnection

@@ -4,13 +4,18 @@ import { once } from 'node:events'
 import { Worker as Thread } from 'node:worker_threads'
 import type { App } from './app.js'
 import { messageOf, TriageMQError } from './errors.js'
-import { check, checkOptions, integer, shortText } from './options.js'
+import { check, checkOptions, integer, millis, shortText } from './options.js'
 
 export interface HealthOptions {
   /** With 0, the system chooses a free port. */
   port: number
   /** The address to listen on. The default is 0.0.0.0, which a Kubernetes probe needs. */
   host?: string
+  /**
+   * Both checks fail once the event loop has been blocked for this many milliseconds. The default
+   * is 10 minutes, or the longest timeout of a job if that is more.
+   */
+  maxBlocked?: number
 }
 
 export interface HealthServer {
@@ -18,18 +23,20 @@ export interface HealthServer {
   close(): Promise<void>
 }
 
-// The server has its own thread, so that a handler that blocks the event loop does not fail the
-// probes and get its pod killed. It asks the main thread for the state, and uses the last answer
-// if the main thread is busy. It is a text, so that it survives the bundling of an application.
+// The server has its own thread, so that a handler that blocks the event loop for a while does
+// not get its pod killed. It asks the main thread for the state, and uses the last answer if the
+// main thread is busy. It is a text, so that it survives the bundling of an application.
 const SERVER = `
 Promise.all([import('node:http'), import('node:worker_threads')]).then(([http, threads]) => {
   const { parentPort, workerData } = threads
   const waiting = new Set()
   let ready = false
   let asked = false
+  let heardAt = performance.now()
   parentPort.on('message', (value) => {
     ready = value
     asked = false
+    heardAt = performance.now()
     for (const answer of waiting) answer()
   })
   const server = http.createServer((request, response) => {
@@ -37,8 +44,9 @@ Promise.all([import('node:http'), import('node:worker_threads')]).then(([http, t
       response.writeHead(status, { 'content-type': 'text/plain' }).end(text + '\\n')
     }
     const path = request.url.split('?')[0]
+    if (path !== '/live' && path !== '/ready') return send(404, 'The paths are /live and /ready.')
+    if (performance.now() - heardAt > workerData.maxBlocked) return send(503, 'blocked')
     if (path === '/live') return send(200, 'ok')
-    if (path !== '/ready') return send(404, 'The paths are /live and /ready.')
     const answer = () => {
       if (waiting.delete(answer)) send(ready ? 200 : 503, ready ? 'ok' : 'unavailable')
     }
@@ -49,18 +57,21 @@ Promise.all([import('node:http'), import('node:worker_threads')]).then(([http, t
   })
   server.maxConnections = 100
   server.timeout = 5000
-  server.listen(workerData, () => parentPort.postMessage(server.address().port))
+  server.listen(workerData.address, () => parentPort.postMessage(server.address().port))
 })`
 
 /**
- * Answers `/live` while the process runs, and `/ready` while the app's workers take jobs from
+ * Answers `/live` unless the process hangs, and `/ready` while the app's workers take jobs from
  * all their queues. The server does not keep the process running.
  */
 export async function serveHealth(app: App, options: HealthOptions): Promise<HealthServer> {
-  const rules = { port: integer(0, 65_535), host: shortText }
+  const rules = { port: integer(0, 65_535), host: shortText, maxBlocked: millis(500) }
   checkOptions(options, rules, 'serveHealth()')
   check(options.port, rules.port, 'The option port of serveHealth()')
-  const workerData = { port: options.port, host: options.host ?? '0.0.0.0' }
+  const address = { port: options.port, host: options.host ?? '0.0.0.0' }
+  const handlers = [...app.handlers.values()].flatMap((ofQueue) => [...ofQueue.values()])
+  const timeouts = handlers.map((handler) => handler.options.timeout ?? 0)
+  const workerData = { address, maxBlocked: options.maxBlocked ?? Math.max(600_000, ...timeouts) }
   const thread = new Thread(SERVER, { eval: true, execArgv: [], workerData })
   const [port] = await once(thread, 'message').catch((cause) => {
     throw new TriageMQError(`Cannot serve the health check: ${messageOf(cause)}`, { cause })

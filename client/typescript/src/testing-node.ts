@@ -102,7 +102,7 @@ async function redirect(app: App, url: string[]) {
       const run = worker.run()
       do await Promise.race([run, sleep(10)])
       while (worker.health.state === 'starting')
-      if (worker.health.state !== 'running') await run
+      if (['draining', 'stopped'].includes(worker.health.state)) await run // It has failed.
       runs.set(worker, run)
       return worker
     },

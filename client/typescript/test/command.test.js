@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -118,6 +118,8 @@ test('a CommonJS worker logs JSON, and keeps its concurrency and shutdown timeou
 })
 
 const wrongPassword = { TRIAGEMQ_AMQP: node.url.replace(':guest@', ':hunter2@') }
+// Each case starts a process, so the others run nightly.
+const everyRun = /concurency|missing|logger|^jobs.cjs/
 const takenPort = new URL(node.url).port
 for (const [args, code, message, env] of [
   ['--help', 0, /^Usage/],
@@ -135,7 +137,8 @@ for (const [args, code, message, env] of [
   ['logger.mjs', 1, /^own The worker cannot run.*(login|password)/is, wrongPassword],
   [`default.mjs --health 127.0.0.1:${takenPort}`, 1, /Cannot serve the health check.*EADDRINUSE/],
 ]) {
-  test(`triagemq-worker ${args} exits with ${code}`, async (t) => {
+  const skip = !process.env.TRIAGEMQ_TEST_LONG && !everyRun.test(args)
+  test(`triagemq-worker ${args} exits with ${code}`, { skip }, async (t) => {
     const worker = start(t, args, env)
     assert.equal(await worker.exit, code, worker.output)
     assert.match(worker.output, message)
@@ -161,4 +164,14 @@ test('a program is ready only while its worker takes jobs', async (t) => {
   finish()
   await stopped
   await assert.rejects(serveHealth(app, { host: '127.0.0.1' }), /The option port/)
+})
+
+test('a process whose event loop hangs is not live', async (t) => {
+  const health = await serveHealth(app, { host: '127.0.0.1', port: 0, maxBlocked: 500 })
+  t.after(() => health.close())
+  const poll = `while ((await fetch('http://127.0.0.1:${health.port}/live')).status !== 503)
+    await new Promise((resolve) => setTimeout(resolve, 100))`
+  const args = ['--input-type=module', '--eval', poll]
+  assert.equal(spawnSync(process.execPath, args, { timeout: 60_000 }).status, 0)
+  await until(async () => (await probe(health.port, '/live')) === 200)
 })

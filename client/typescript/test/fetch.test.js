@@ -124,6 +124,16 @@ test('a bulk enqueue keeps the order, in few requests of limited size', async (t
   assert.ok(Math.max(...sizes) < 1_100_000)
 })
 
+test('a bulk enqueue pauses, so that it does not use up the keys of a virtual host', async (t) => {
+  t.mock.method(performance, 'now', () => 0)
+  t.mock.method(globalThis, 'fetch', async (_, { body }) =>
+    Response.json(JSON.parse(body).map(() => ({ outcome: 'stored' }))),
+  )
+  const timers = t.mock.method(globalThis, 'setTimeout')
+  await new FetchApp(url).enqueueMany(prepareMany(newJob(), 1002))
+  assert.ok(timers.mock.calls.some((call) => call.arguments[1] === 200))
+})
+
 test('a full queue refuses single jobs of a bulk, and its batch is not completed', async () => {
   const [job, summary] = [newJob(), newJob()]
   const app = new FetchApp(url).queue(job.queue, { maxLength: 2 })

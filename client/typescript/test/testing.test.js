@@ -60,7 +60,8 @@ test('a recorder says when a test needs a broker', async () => {
   }
 })
 
-test('drain runs jobs with different keys, but not an endless chain', async () => {
+const skip = !process.env.TRIAGEMQ_TEST_LONG
+test('drain runs jobs with different keys, but not an endless chain', { skip }, async () => {
   const app = new App()
     .handle(double, () => {})
     .handle(other, () => app.enqueue(other).then(() => {}))

@@ -21,7 +21,7 @@ test('arguments that JSON would change are errors that name their place', () => 
   const cycle = {}
   cycle.self = cycle
   const numbers = [Number.NaN, -Infinity, 2 ** 53, -(2 ** 53), 1n]
-  const objects = [new Map(), new Set(), new Date(), Buffer.from('a'), new (class Order {})(), cycle]
+  const objects = [new Map(), new Set(), new Date(), Buffer.from('a'), new (class A {})(), cycle]
   const others = [undefined, () => {}, Symbol('s'), new Array(1), { toJSON: () => 1 }]
   for (const value of [...numbers, ...objects, ...others]) {
     const message = /args\.list\[1\]/

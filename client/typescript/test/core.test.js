@@ -21,6 +21,8 @@ after(() => node.stop())
 const HEARTBEAT = Buffer.from([8, 0, 0, 0, 0, 0, 0, 0xce])
 const api = managementOf(node.http[0])
 const failureOf = (promise) => promise.then(assert.fail, (error) => error)
+const replacing = (text, other) => (data) =>
+  Buffer.from(data.toString('latin1').replace(text, other), 'latin1')
 const range = (length) => Array.from({ length }, (_, n) => n)
 const statusWith = (ref, field, value) =>
   until(async () => {
@@ -115,6 +117,17 @@ describe('enqueueing', { concurrency: 3 }, () => {
     await assert.rejects(unreachable.enqueue(job, {}, { priority: 1 }), { name: 'NotSent' })
     await assert.rejects(unreachable.ref(job, 'id').cancel(), { name: 'NotSent' })
     await assert.rejects(unreachable.ref(job, 'id').status(), { name: 'TimedOut' })
+  })
+
+  test('a job that was sent on a lost connection stays Unknown', async (t) => {
+    const proxy = await openProxy(t, node.url)
+    proxy.filter = replacing('"nodes":', '"other":') // The library learns no other address.
+    const { app, queue } = openScene(t, { url: proxy.url })
+    const job = defineJob('job', { queue })
+    await app.enqueue(job)
+    proxy.close()
+    app.enqueueTimeout = 500
+    await assert.rejects(app.enqueue(job), { name: 'Unknown', code: 'timeout' })
   })
 
   test('close waits for unconfirmed jobs, and the app can be used again', async (t) => {
@@ -385,8 +398,7 @@ describe('workers', { concurrency: 3 }, () => {
   test('a worker runs jobs while it cannot save its schedules', async (t) => {
     const proxy = await openProxy(t, node.url)
     // This turns the node's refusal into an answer that asks for another try.
-    proxy.filter = (data) =>
-      Buffer.from(data.toString('latin1').replace('bad_request', 'unavailable'), 'latin1')
+    proxy.filter = replacing('bad_request', 'unavailable')
     const { app, queue, work, log } = openScene(t, { url: proxy.url })
     const job = defineJob('job', { queue })
     app.handle(job, () => 'ran').schedule('often', job)
@@ -414,6 +426,43 @@ describe('workers', { concurrency: 3 }, () => {
     const prepared = job.prepare()
     assert.equal(await (await app.enqueueMany([prepared]))[0].result(), 'a(b(ab))')
     assert.deepEqual(prepared.headers, {})
+  })
+
+  test('a step that catches its handover at a shutdown is not complete', async (t) => {
+    const { app, queue, work } = openScene(t)
+    const job = defineJob('job', { queue, attempts: 1 })
+    const starts = []
+    const first = app.worker()
+    app.handle(job, (_, running) =>
+      running.stepWithCursor('rows', 0, async (from, save) => {
+        if (starts.push(from) > 1) return
+        void first.stop()
+        await save(1).catch(() => {})
+      }),
+    )
+    const [ref] = await Promise.all([app.enqueue(job), first.run()])
+    await work()
+    await ref.result()
+    assert.deepEqual(starts, [0, 1])
+  })
+
+  test('an interrupted handler keeps its slot until it returns', async (t) => {
+    const proxy = await openProxy(t, node.url)
+    const { app, queue, work } = openScene(t, { url: proxy.url })
+    const job = defineJob('job', { queue })
+    const ref = await openScene(t).app.enqueue(job)
+    const events = []
+    app.handle(job, async (_, { attempt }) => {
+      if (events.push('start') > 1) return
+      proxy.close()
+      await statusWith(ref, 'attempt', attempt + 1)
+      await until(() => [...app.workers][0].health.state === 'running')
+      await ref.status()
+      events.push('end')
+    })
+    await work({ concurrency: 1 })
+    await ref.result()
+    assert.deepEqual(events, ['start', 'end', 'start'])
   })
 
   test('a retry resumes its steps, and invalid steps are errors', async (t) => {

@@ -9,8 +9,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func TestJobHas220Bytes(t *testing.T) {
@@ -111,7 +112,7 @@ func (s fixedStore) unfinished(context.Context) (int64, error)     { return s.le
 func (s fixedStore) hasKept(context.Context, string) (bool, error) { return s.isKept, nil }
 
 func TestTrialChecksTheServer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		if err := checkFinished(t.Context(), fixedStore{isKept: true}, "id", true); err != nil {
 			t.Error(err)
 		}

@@ -34,7 +34,7 @@ class Outcome:
     """What must happen to a job after an attempt."""
 
     kind: Literal["succeeded", "retry", "snooze", "dead", "stopped"]
-    """`stopped` means that the handler was told to stop, and that its own outcome is ignored."""
+    """`stopped` means that the worker has stopped the handler, and ignores its outcome."""
     report: bytes = b""
     """The result as JSON, or a one-line summary of the error followed by its trace."""
     delay: float = 0

@@ -20,7 +20,7 @@ class HandlerOptions(TypedDict, total=False):
     backoff: BackoffRule | None
     """The delay before a retry: a duration, a Backoff, or a function of the failed attempt."""
     timeout: Duration | None
-    """The time after which the handler is told to stop, which fails the attempt."""
+    """The time after which the handler gets Canceled, which fails the attempt."""
 
 
 class Handler:

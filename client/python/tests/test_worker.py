@@ -152,6 +152,7 @@ def test_a_shutdown_starts_no_prefetched_job(node, app, queue):
         worker.stop()
         eventually(lambda: worker.state == "draining")
         release.set()
+        eventually(lambda: worker.state == "stopped")  # A second stop would not wait for the job.
     assert started == [0]
     assert [ref.status().state for ref in refs] == ["succeeded", "ready"]
 

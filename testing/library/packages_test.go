@@ -10,10 +10,10 @@ import (
 )
 
 // The tests in this file build and install the packages without network access. Each program
-// prints the result of a job that adds 20 and 22.
+// prints the result of a job that adds 20 and 22. They are not parallel, because they would take
+// CPU time from tests that have timeouts.
 
 func TestPythonPackage(t *testing.T) {
-	t.Parallel()
 	python := servers.Python(t)
 	repository, n := commitPythonLibrary(t), startNode(t)
 	for name, source := range map[string]func(*project) string{
@@ -54,7 +54,6 @@ git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=false com
 }
 
 func TestTypeScriptPackage(t *testing.T) {
-	t.Parallel()
 	tarball, n := packTarball(t), startNode(t)
 	installed := newProject(t, "node")
 	installed.installTarball(tarball)

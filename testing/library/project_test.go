@@ -34,7 +34,7 @@ func (p *project) path(name string) string { return filepath.Join(p.dir, name) }
 func (p *project) run(command ...string) string {
 	p.Helper()
 	var output, errors bytes.Buffer
-	cmd := exec.CommandContext(within(p.T), command[0], command[1:]...)
+	cmd := exec.CommandContext(untilDeadline(p.T), command[0], command[1:]...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.dir, p.env, &output, &errors
 	if err := cmd.Run(); err != nil {
 		p.Fatalf("%s: %v\n%s%s", strings.Join(command, " "), err, &output, &errors)

@@ -55,14 +55,7 @@ func runNodeTests(t *testing.T, dir, pattern string) {
 
 // runTests runs a command that writes a report in JUnit's format.
 func runTests(t *testing.T, dir, report string, command ...string) {
-	// The command ends before the package's timeout, which would lose its output.
-	ctx := t.Context()
-	if deadline, ok := t.Deadline(); ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-time.Minute))
-		defer cancel()
-	}
-	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+	cmd := exec.CommandContext(untilDeadline(t), command[0], command[1:]...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "TRIAGEMQ_BINARY="+harness.Binary(t))
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 20 * time.Second
@@ -79,6 +72,18 @@ func runTests(t *testing.T, dir, report string, command ...string) {
 	for _, c := range cases {
 		t.Run(strings.ReplaceAll(c.Name, "/", "_"), c.report)
 	}
+}
+
+// untilDeadline returns the context of a command that needs much CPU time. It ends shortly before
+// the package's timeout, which would lose the command's output.
+func untilDeadline(t *testing.T) context.Context {
+	deadline, ok := t.Deadline()
+	if !ok {
+		return t.Context()
+	}
+	ctx, cancel := context.WithDeadline(t.Context(), deadline.Add(-time.Minute))
+	t.Cleanup(cancel)
+	return ctx
 }
 
 type junitSuite struct {

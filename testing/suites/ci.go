@@ -120,7 +120,7 @@ func checkSuites() []Suite {
 			Packages: toolPackages, Timeout: 20 * time.Minute, Flags: []string{"-p=2", "-parallel=4"},
 		}}},
 		{Name: "libraries", NeedsServer: true, Tests: []GoTest{{
-			Packages: "testing/library", Timeout: 9 * time.Minute, Flags: []string{"-parallel=8"}, CountSubtests: true,
+			Packages: "testing/library", Timeout: 20 * time.Minute, Flags: []string{"-parallel=4"}, CountSubtests: true,
 		}}},
 		{Name: "docs", NeedsServer: true, Tests: []GoTest{{
 			Packages: docsPackages, Timeout: 20 * time.Minute, Flags: []string{"-p=3", "-parallel=4"},

@@ -5,6 +5,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 )
 
@@ -69,4 +70,19 @@ func TestRecordsArgumentWaitsForItsLevel(t *testing.T) {
 	d.applyItems(command.AppendFeatureLevel(nil, feature.QueueJobRecords))
 	d.run("q", "a")
 	d.wantEvents("q a acked")
+}
+
+func TestRecordsArgumentMustBeAFlagOfAQueue(t *testing.T) {
+	for name, given := range map[string]content.Table{
+		"text":   table(arguments.ArgJobRecords, "true"),
+		"stream": streamTable().With(arguments.ArgJobRecords, true),
+	} {
+		for level, want := range map[uint32]bool{feature.QueueJobRecords - 1: true, feature.QueueJobRecords: false} {
+			d := newJobDriverWithoutRecords(t, level)
+			d.apply(&command.DeclareQueue{Ref: driverChannel, Name: "q", Durable: true, Arguments: given.Append(nil)})
+			if _, exists := d.state.Queue("/", "q"); exists != want {
+				t.Errorf("%s at level %d: the queue exists: %v, want %v", name, level, exists, want)
+			}
+		}
+	}
 }

@@ -274,6 +274,9 @@ func (s *State) checkDeclareQueue(ses *session, c *command.DeclareQueue) (q *que
 	if r == nil {
 		r = refuseFault(arguments.CheckBackOffShape(kernel.TableOf(c.Arguments), label, s.env.Level))
 	}
+	if r == nil {
+		r = refuseFault(arguments.CheckJobRecords(kernel.TableOf(c.Arguments), label, s.env.Level))
+	}
 	if r == nil && args.Quorum {
 		r = checkQuorum(c, label)
 	}

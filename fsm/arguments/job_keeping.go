@@ -1,6 +1,9 @@
 package arguments
 
-import "github.com/triagemq/triagemq/fsm/content"
+import (
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
+)
 
 // These policy keys decide which records of finished jobs a queue has. They have no queue argument.
 const (
@@ -11,7 +14,7 @@ const (
 )
 
 // ArgJobRecords is the queue argument that turns records on if neither a policy nor the virtual
-// host sets a period. Declarations may differ in it, and any value but true has no effect.
+// host sets a period. Declarations may differ in it.
 const ArgJobRecords = "x-job-records"
 
 // JobRecordsMillis is the period of the records that ArgJobRecords turns on.
@@ -22,6 +25,20 @@ func AsksForJobRecords(own content.Table) bool {
 	value, _ := own.Get(ArgJobRecords)
 	on, _ := value.(bool)
 	return on
+}
+
+// CheckJobRecords checks ArgJobRecords in a declaration. ParseQueue does not, because a queue from
+// an earlier feature level can have any value.
+func CheckJobRecords(t content.Table, label string, level uint32) (fault string) {
+	if _, given := t.Get(ArgJobRecords); !given || level < feature.QueueJobRecords {
+		return ""
+	}
+	if declaresStream(t, level) {
+		return invalidForStreams(ArgJobRecords, label)
+	}
+	p := parser{table: t, label: label}
+	p.flag(ArgJobRecords)
+	return p.fault
 }
 
 // JobKeeping holds the values of the policy keys. A key that is not set follows the virtual host.

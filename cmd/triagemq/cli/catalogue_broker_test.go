@@ -52,6 +52,7 @@ func acceptsArgument(isStream bool) func(string, any) bool {
 		}
 		_, fault := arguments.ParseQueue(declared, "", feature.LevelMax)
 		_, schedulingFault := arguments.CheckScheduling(declared, "")
+		fault += arguments.CheckJobRecords(declared, "", feature.LevelMax)
 		return fault+schedulingFault+arguments.CheckBackOffShape(declared, "", feature.LevelMax) == ""
 	}
 	return func(key string, value any) bool {

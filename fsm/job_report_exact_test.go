@@ -20,7 +20,11 @@ func newExactDelayDriver(t *testing.T, isExact bool) *jobDriver {
 func (d *jobDriver) nackDuringPurge() {
 	d.publishMany("q", 20)
 	d.state.limits.bulkBudget = 2
-	d.apply(purging("q"), nackAll(true))
+	d.apply(purging("q"))
+	d.apply(&command.Nack{Ref: driverChannel, Tag: 1, Requeue: true})
+	if len(d.state.vhosts["/"].queues["q"].generations[0].deferred) != 1 {
+		d.t.Fatal("the requeue was not deferred")
+	}
 }
 
 func TestExactDelayReplacesTheBackOff(t *testing.T) {

@@ -14,6 +14,8 @@ import (
 var (
 	mention = regexp.MustCompile("`--([a-z][a-z-]+)|`(TRIAGEMQ_[A-Z_]+)|`((?:triagemq|rabbitmq)_[a-z0-9_]+)`")
 	literal = regexp.MustCompile("[\"`]([\\w-]+)[\"`(]")
+	// libraryName matches a flag or a pytest fixture of the Python library.
+	libraryName = regexp.MustCompile(`(?:"--|def )([\w-]+)`)
 )
 
 // Mentions reports flags, environment variables and metrics that the documentation names but the
@@ -25,7 +27,10 @@ func Mentions(root string, names []string) ([]Finding, error) {
 	pages := map[string]string{}
 	for _, name := range names {
 		ext := path.Ext(name)
-		if ext != ".md" && ext != ".go" || strings.HasSuffix(name, "_test.go") && !strings.HasPrefix(name, "testing/") {
+		definition := literal
+		if ext == ".py" && strings.HasPrefix(name, "client/python/src/") {
+			definition = libraryName
+		} else if ext != ".md" && ext != ".go" || strings.HasSuffix(name, "_test.go") && !strings.HasPrefix(name, "testing/") {
 			continue
 		}
 		text, err := os.ReadFile(filepath.Join(root, name))
@@ -39,7 +44,7 @@ func Mentions(root string, names []string) ([]Finding, error) {
 			pages[name] = string(text)
 			continue
 		}
-		for _, m := range literal.FindAllSubmatch(text, -1) {
+		for _, m := range definition.FindAllSubmatch(text, -1) {
 			known[string(m[1])] = true
 		}
 	}

@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -18,8 +16,6 @@ const (
 	// statusWaitMax is how long one request waits. The broker allows more, but a request keeps
 	// waiting there after its caller has given up.
 	statusWaitMax = 20 * time.Second
-	// statusAnswerTimeout is the time beyond the wait after which an answer counts as lost.
-	statusAnswerTimeout = 25 * time.Second
 )
 
 // ErrNoJobRecords means that the broker cannot say how a job ends, because its queue keeps no job
@@ -83,84 +79,20 @@ func (c *Client) WaitForJob(ctx context.Context, queue, id string) (JobStatus, e
 	}
 }
 
-// askStatus repeats a request until it gets a status or a lasting refusal.
-func (c *Client) askStatus(ctx context.Context, queue, id string, wait time.Duration) (JobStatus, error) {
+func (c *Client) askStatus(ctx context.Context, queue, id string, wait time.Duration) (status JobStatus, err error) {
 	if queue == "" || id == "" {
-		return JobStatus{}, errors.New("client: the status of a job needs a queue and a job ID")
+		return status, errors.New("client: the status of a job needs a queue and a job ID")
 	}
 	if err := checkNames(queue, id); err != nil {
-		return JobStatus{}, err
-	}
-	backoff := Backoff{Min: 20 * time.Millisecond, Max: time.Second}
-	for failures := 1; ; failures++ {
-		status, err := c.askStatusOnce(ctx, queue, id, wait)
-		if err == nil {
-			return status, nil
-		}
-		if errors.Is(err, ErrRefused) || errors.Is(err, ErrClosed) || ctx.Err() != nil {
-			return status, fmt.Errorf("client: reading job %q: %w", id, err)
-		}
-		select {
-		case <-time.After(backoff.delay(failures)):
-		case <-ctx.Done():
-			return status, fmt.Errorf("client: reading job %q: %w (the last error was: %v)", id, context.Cause(ctx), err)
-		}
-	}
-}
-
-func (c *Client) askStatusOnce(ctx context.Context, queue, id string, wait time.Duration) (JobStatus, error) {
-	rc, err := c.replies.get(ctx, c)
-	if err != nil {
-		return JobStatus{}, err
-	}
-	if !rc.conn.Server.Has(statusExchange) {
-		return JobStatus{}, &Refusal{Code: preconditionFailed, Reason: "the status of a job needs TriageMQ 0.7.0 or newer", kind: ErrRefused}
+		return status, err
 	}
 	if deadline, limited := ctx.Deadline(); limited && wait > 0 {
 		wait = min(wait, max(time.Until(deadline), 0)+time.Second)
 	}
-	p := content.Properties{
-		Has: content.HasHeaders | content.HasReplyTo | content.HasCorrelationID, ReplyTo: directReplyTo, CorrelationID: rand.Text(),
-		Headers: content.Table{{Name: headerJobID, Value: id}, {Name: headerJobWait, Value: wait.Milliseconds()}},
+	headers := content.Table{{Name: headerJobID, Value: id}, {Name: headerJobWait, Value: wait.Milliseconds()}}
+	q := question{exchange: statusExchange, subject: "the status of a job", queue: queue, headers: headers, wait: wait}
+	if err := c.ask(ctx, &q, &status); err != nil {
+		return JobStatus{}, fmt.Errorf("client: reading job %q: %w", id, err)
 	}
-	request := encodedMessage{outgoing{Exchange: statusExchange, Key: queue}, "", p.Append(nil)}
-	answer, err := rc.sendRequest(p.CorrelationID, request)
-	if err != nil {
-		return JobStatus{}, err
-	}
-	defer rc.cancel(p.CorrelationID)
-	select {
-	case a := <-answer:
-		if a.delivery == nil { // The channel has ended, perhaps because of a call of Request.
-			return JobStatus{}, fmt.Errorf("no answer: %v", a.err)
-		}
-		return decodeStatus(a.delivery)
-	case <-time.After(wait + statusAnswerTimeout):
-		return JobStatus{}, errors.New("the broker has not answered")
-	case <-ctx.Done():
-		return JobStatus{}, context.Cause(ctx)
-	}
-}
-
-// decodeStatus reads an answer. Its error wraps ErrRefused unless the request should be repeated.
-func decodeStatus(d *Delivery) (status JobStatus, err error) {
-	if d.Type == statusExchange {
-		err = json.Unmarshal(d.Body, &status)
-		return status, err
-	}
-	var refusal struct{ Error, Reason string }
-	if err := json.Unmarshal(d.Body, &refusal); err != nil {
-		return status, err
-	}
-	switch refusal.Error {
-	case "unavailable", "too_many_requests":
-		return status, errors.New(refusal.Reason)
-	case "job_not_found":
-		return status, &Refusal{Code: notFound, Reason: refusal.Reason, kind: ErrJobNotFound}
-	case "queue_not_found":
-		return status, newRefusal(notFound, refusal.Reason)
-	case "not_authorised":
-		return status, newRefusal(accessRefused, refusal.Reason)
-	}
-	return status, newRefusal(preconditionFailed, refusal.Reason)
+	return status, nil
 }

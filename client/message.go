@@ -170,6 +170,16 @@ const (
 
 var errNegative = errors.New("client: Message.Expiry and Message.Delay must not be negative")
 
+// AllHeaders validates the message, and returns Headers together with the headers that stand for
+// its other fields, such as RunIn. It leaves out those of Sequence, Delay and At.
+func (m *Message) AllHeaders() (Headers, error) {
+	p, err := m.properties()
+	if err != nil {
+		return nil, err
+	}
+	return headersOf(p.Headers), nil
+}
+
 // properties validates the message and returns its AMQP properties, without the sequence and delay
 // headers.
 func (m *Message) properties() (content.Properties, error) {

@@ -1,0 +1,173 @@
+package outbox
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"time"
+)
+
+const (
+	// pageRows is the number of rows that a relay numbers at once. From 1,000 values on, MariaDB
+	// turns a list into a subquery.
+	pageRows         = 990
+	statementTimeout = 30 * time.Second
+	// outstanding selects the rows that hold up their queues.
+	outstanding = "state IN ('sending', 'refused')"
+)
+
+// store has the relay's statements.
+type store struct {
+	Table
+	db *sql.DB
+}
+
+func (st *store) begin() *statement { return &statement{Table: st.Table} }
+
+func (st *store) exec(ctx context.Context, s *statement, text string) (changed int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
+	defer cancel()
+	result, err := st.db.ExecContext(ctx, text, s.args...)
+	if err != nil {
+		return 0, fmt.Errorf("writing to the outbox: %w", err)
+	}
+	return result.RowsAffected()
+}
+
+// query runs a statement, and scans each row into the fields that columns returns for a new T.
+func query[T any](ctx context.Context, st *store, s *statement, text string, columns func(*T) []any) ([]*T, error) {
+	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
+	defer cancel()
+	rows, err := st.db.QueryContext(ctx, text, s.args...)
+	if err != nil {
+		return nil, fmt.Errorf("reading the outbox: %w", err)
+	}
+	defer rows.Close()
+	var list []*T
+	for err == nil && rows.Next() {
+		list = append(list, new(T))
+		err = rows.Scan(columns(list[len(list)-1])...)
+	}
+	if err == nil {
+		err = rows.Err()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading the outbox: %w", err)
+	}
+	return list, nil
+}
+
+// heldQueue is a queue with outstanding rows.
+type heldQueue struct {
+	name  string
+	isDue bool // its rows should be published again
+}
+
+func (st *store) heldQueues(ctx context.Context) ([]*heldQueue, error) {
+	text := "SELECT queue, coalesce(max(retry_at) <= " + st.now() + ", true) FROM " + st.using("by_state") +
+		" WHERE " + outstanding + " GROUP BY queue"
+	return query(ctx, st, st.begin(), text, func(q *heldQueue) []any { return []any{&q.name, &q.isDue} })
+}
+
+// newRows returns the IDs and queues of the first new rows in the queues after a name, or in all
+// queues if after is nil. It never selects by ID, because IDs are not in the order of commits.
+func (st *store) newRows(ctx context.Context, after *string) ([]*row, error) {
+	s := st.begin()
+	text := "SELECT id, queue FROM " + st.using("by_state") + " WHERE state = 'new'"
+	if after != nil {
+		text += " AND queue > " + s.param(*after)
+	}
+	text += fmt.Sprintf(" ORDER BY queue, id LIMIT %d", pageRows)
+	return query(ctx, st, s, text, func(r *row) []any { return []any{&r.id, &r.queue} })
+}
+
+// number gives the rows the numbers after last, unless another relay has numbered them.
+func (st *store) number(ctx context.Context, ids []int64, producer string, last int64) (count int64, err error) {
+	s := st.begin()
+	// The function hides the state from the planner, which would otherwise scan a backlog by it.
+	text := "UPDATE " + st.using("PRIMARY") + " SET state = 'sending', error = NULL, retry_at = " + st.after(takeoverDelay) +
+		", producer = " + s.param(producer) + ", seq = " + s.positionAmong(ids) + " + " + s.param(last) + st.choose("::bigint", "") +
+		" WHERE " + s.isAmong("id", ids) + " AND nullif(state, 'new') IS NULL"
+	return st.exec(ctx, s, text)
+}
+
+// outstandingRows returns the outstanding rows of some queues, oldest first.
+func (st *store) outstandingRows(ctx context.Context, queues []string, onlyFirst bool) ([]*row, error) {
+	s := st.begin()
+	// The function keeps the planner from walking the whole table in the order of its IDs.
+	rest := st.using("by_state") + " WHERE " + outstanding + " AND queue IN (" + s.params(queues) + ") ORDER BY abs(id)"
+	if onlyFirst {
+		rest += " LIMIT 1"
+	}
+	return st.numberedRows(ctx, s, rest)
+}
+
+// dueRows returns the rows that were set aside, and whose time for another try has come.
+func (st *store) dueRows(ctx context.Context) ([]*row, error) {
+	const format = "%s WHERE state IN ('waiting', 'failed') AND retry_at <= %s ORDER BY retry_at LIMIT %d"
+	return st.numberedRows(ctx, st.begin(), fmt.Sprintf(format, st.using("by_retry"), st.now(), pageRows))
+}
+
+const rowSize = "octet_length(body) + coalesce(octet_length(headers), 0)"
+
+func (st *store) numberedRows(ctx context.Context, s *statement, rest string) ([]*row, error) {
+	const format = `SELECT id, coalesce(seq, 0), coalesce(producer, ''), queue, type, coalesce(message_id, ''),
+		coalesce(job_key, ''), priority, coalesce(expiry_ms, 0), %s, %s,
+		CASE WHEN %[2]s <= %d THEN body END, CASE WHEN %[2]s <= %[3]d THEN headers END FROM %s`
+	text := fmt.Sprintf(format, st.millisSince("created_at"), rowSize, inlineBytesMax, rest)
+	return query(ctx, st, s, text, func(r *row) []any {
+		return []any{
+			&r.id, &r.sequence, &r.producer, &r.queue, &r.kind, &r.messageID, &r.key, &r.priority, &r.expiryMillis,
+			&r.ageMillis, &r.sizeBytes, &r.body, &r.headers,
+		}
+	})
+}
+
+// readLargeRow reads the body and the headers of a row. They stay NULL if the row is gone.
+func (st *store) readLargeRow(ctx context.Context, r *row) error {
+	s := st.begin()
+	text := "SELECT body, headers FROM " + st.using("PRIMARY") + " WHERE " + s.identifies([]*row{r}) +
+		fmt.Sprintf(" AND %s <= %d", rowSize, rowBytesMax)
+	_, err := query(ctx, st, s, text, func(*struct{}) []any { return []any{&r.body, &r.headers} })
+	return err
+}
+
+// memberOf returns the ID of a row that belongs to a batch, or 0.
+func (st *store) memberOf(ctx context.Context, batch string) (int64, error) {
+	s := st.begin()
+	// Unlike LIMIT, an aggregate never makes the planner hope for an early match in a scan.
+	text := "SELECT coalesce(min(abs(id)), 0) FROM " + st.using("by_batch") + " WHERE batch = " + s.param(batch)
+	ids, err := query(ctx, st, s, text, func(id *int64) []any { return []any{id} })
+	if err != nil {
+		return 0, err
+	}
+	return *ids[0], nil
+}
+
+// save deletes or updates rows that have the same producer, outcome and reason.
+func (st *store) save(ctx context.Context, rows []*row) error {
+	s, first := st.begin(), rows[0]
+	var text string
+	switch first.outcome {
+	case confirmed:
+		text = "DELETE " + st.choose("", st.quoted()+" ") + "FROM " + st.using("PRIMARY")
+	case outdated:
+		text = "UPDATE " + st.using("PRIMARY") + " SET state = 'new', producer = NULL, seq = NULL, retry_at = NULL"
+	default:
+		text = "UPDATE " + st.using("PRIMARY") + " SET state = " + s.param(string(first.outcome)) +
+			", error = " + s.param(first.reason) + ", retry_at = " + st.after(retryDelay(first.outcome))
+	}
+	_, err := st.exec(ctx, s, text+" WHERE "+s.identifies(rows))
+	return err
+}
+
+// identifies returns the condition for some rows of one producer. An ID alone is not enough,
+// because a restored database can give it to another job.
+func (s *statement) identifies(rows []*row) string {
+	ids, numbers := make([]int64, len(rows)), make([]int64, len(rows))
+	for i, r := range rows {
+		ids[i], numbers[i] = r.id, r.sequence
+	}
+	return s.isAmong("id", ids) + " AND coalesce(producer, '') = " + s.param(rows[0].producer) +
+		" AND " + s.isAmong("coalesce(seq, 0)", numbers)
+}

@@ -34,7 +34,7 @@ func main() {
 // commands returns the root of the command tree. A new command also needs a place in helpSections.
 func commands() cli.Command {
 	all := []cli.Command{
-		cli.Job(), cli.Queue(), cli.Dead(), cli.Message(), cli.Schedule(), cli.Batch(), cli.Publish(), cli.Consume(),
+		cli.Job(), cli.Queue(), cli.Dead(), cli.Message(), cli.Schedule(), cli.Batch(), cli.Publish(), cli.Consume(), cli.Outbox(),
 		cli.Stream(), cli.Group(), cli.Feed(), cli.Transaction(),
 		cli.Status(), cli.Doctor(), cli.Top(), cli.Ping(), cli.Cluster(), cli.Node(), standby(), cli.Audit(), cli.Backup(),
 		offline.Restore(), offline.Recover(), offline.DiscardStream(), offline.Inspect(),

@@ -17,7 +17,7 @@ type helpSection struct {
 // helpSections orders the top-level commands. A reader takes in about 25 at a glance, so a new
 // command is rare unless it displaces a common one.
 var helpSections = []helpSection{
-	{heading: "Jobs", common: "job queue dead message schedule batch publish consume"},
+	{heading: "Jobs", common: "job queue dead message schedule batch publish consume", rare: "outbox"},
 	{heading: "Streams and events", common: "stream group feed transaction"},
 	{
 		heading: "Cluster", common: "status doctor top cluster standby backup restore",

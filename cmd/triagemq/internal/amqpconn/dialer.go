@@ -3,6 +3,7 @@ package amqpconn
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -72,11 +73,26 @@ func (d *Dialer) Dial(parent context.Context, timeout time.Duration) (*client.Cl
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
 		return nil, fmt.Errorf("%w. %s", err, api.CAFileAdvice)
 	}
+	if err != nil && ctx.Err() == nil { // Open waits unless the login or its configuration is wrong.
+		err = permanentError{err}
+	}
 	if err != nil {
 		return nil, cmp.Or(d.ExplainUnavailable(parent, err), WithExitCode(err))
 	}
 	level.Set(slog.LevelWarn) // A worker's failed jobs are logged as warnings.
 	return c, nil
+}
+
+type permanentError struct{ error }
+
+// Unwrap returns the cause.
+func (e permanentError) Unwrap() error { return e.error }
+
+// IsPermanent reports whether waiting cannot fix an error of Dial.
+func IsPermanent(err error) bool {
+	code := exit.CodeOf(err)
+	return code == exit.Usage || code == exit.Refused || errors.As(err, new(permanentError)) ||
+		errors.As(err, new(api.TLSError)) || errors.As(err, new(*tls.CertificateVerificationError))
 }
 
 // ExplainUnavailable returns the reason why the cluster cannot serve clients, if that may be the

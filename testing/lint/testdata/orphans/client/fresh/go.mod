@@ -1,1 +1,3 @@
 module example.org/fresh
+
+go 1.26.8

@@ -1,3 +1,1 @@
 module example.org/fresh
-
-go 1.26.8

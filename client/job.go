@@ -65,8 +65,11 @@ func (j Job[A]) EnqueueWith(ctx context.Context, c *Client, args A, options JobO
 	if err != nil {
 		return "", err
 	}
+	if err := c.prepareJobQueue(ctx, j.Queue); err != nil {
+		return "", err
+	}
 	err = c.Publish(ctx, m)
-	if errors.Is(err, ErrUnroutable) {
+	if errors.Is(err, ErrUnroutable) { // The queue has been deleted since, or could not be created.
 		err = c.declareMissingQueue(ctx, j.Queue)
 		if err == nil {
 			err = c.Publish(ctx, m)
@@ -106,6 +109,21 @@ func checkJobNames(name, queue string) error {
 		return fmt.Errorf("client: job %q in queue %q: Name and Queue are required", name, queue)
 	}
 	return checkNames(name, queue)
+}
+
+// prepareJobQueue creates a missing queue before its first job. A returned job would do as well,
+// but the broker would report it as lost. Refusals are left to the publish.
+func (c *Client) prepareJobQueue(ctx context.Context, name string) error {
+	return c.existence.ensure(ctx, "jobs in "+describeQueue(name), noExpiry, func(ctx context.Context) error {
+		err := c.call(ctx, describeQueue(name), &wire.QueueDeclare{Queue: name, Passive: true}, &wire.QueueDeclareOk{})
+		if refusal, refused := errors.AsType[*Refusal](err); refused && refusal.Code == notFound {
+			err = c.declareMissingQueue(ctx, name)
+		}
+		if errors.Is(err, ErrRefused) {
+			return nil
+		}
+		return err
+	})
 }
 
 // declareMissingQueue creates a queue that the broker has reported as missing. Unless the program

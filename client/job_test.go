@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"math"
 	"net/http"
 	"strings"
@@ -189,5 +190,28 @@ func TestUniqueJobEnqueuesItsSuccessor(t *testing.T) {
 		if job = next(); job.ID != id {
 			t.Fatalf("the next job is %q, want %q", job.ID, id)
 		}
+	}
+}
+
+// The broker would report a returned job as lost.
+func TestFirstJobIsNotReturned(t *testing.T) {
+	publishes := 0
+	count := func(context.Context, *client.Message) func(error) {
+		publishes++
+		return nil
+	}
+	conf := client.Config{Endpoints: []string{clienttest.Start(t).URL}}
+	conf.OnPublish = append(conf.OnPublish, count)
+	c := open(t, conf)
+	enqueue(t, c, client.Job[numberArgs]{Name: "a", Queue: "new"}, numberArgs{})
+	if publishes != 1 {
+		t.Errorf("the job was published %d times, want 1", publishes)
+	}
+	got, err := c.JobQueue(t.Context(), "new")
+	if want := (client.JobQueue{PriorityMax: 255, DeliveryLimit: 20, Records: true}); err != nil || got != want {
+		t.Errorf("JobQueue returned %+v and %v, want %+v", got, err, want)
+	}
+	if _, err := c.JobQueue(t.Context(), "missing"); !errors.Is(err, client.ErrRefused) {
+		t.Errorf("JobQueue returned %v for a missing queue, want a refusal", err)
 	}
 }

@@ -173,14 +173,14 @@ func (r *Relay) retry(ctx context.Context) (held map[string]bool, err error) {
 			continue
 		}
 		// One row shows whether the queue accepts jobs again.
-		rows, err := r.publishOutstanding(ctx, []string{q.name}, true)
+		rows, err := r.publishOutstanding(ctx, []string{q.name}, 1)
 		if err == nil && !slices.ContainsFunc(rows, holdsQueue) {
-			rows, err = r.publishOutstanding(ctx, []string{q.name}, false)
+			rows, err = r.publishOutstanding(ctx, []string{q.name}, outstandingRowsMax)
 		}
 		if err != nil {
 			return nil, err
 		}
-		held[q.name] = slices.ContainsFunc(rows, holdsQueue)
+		held[q.name] = len(rows) == outstandingRowsMax || slices.ContainsFunc(rows, holdsQueue)
 	}
 	if time.Since(r.retriedAt) < retryInterval {
 		return held, nil
@@ -212,7 +212,7 @@ func (r *Relay) publishNew(ctx context.Context, rows []*row) error {
 	}
 	if count > 0 {
 		// Another relay may just have numbered earlier rows of these queues. They go first.
-		if rows, err = r.publishOutstanding(ctx, slices.Compact(queues), false); err != nil {
+		if rows, err = r.publishOutstanding(ctx, slices.Compact(queues), outstandingRowsMax); err != nil {
 			return err
 		}
 	}
@@ -229,8 +229,8 @@ func (r *Relay) publishNew(ctx context.Context, rows []*row) error {
 }
 
 // publishOutstanding publishes the outstanding rows of some queues, and returns their outcomes.
-func (r *Relay) publishOutstanding(ctx context.Context, queues []string, onlyFirst bool) ([]*row, error) {
-	rows, err := r.store.outstandingRows(ctx, queues, onlyFirst)
+func (r *Relay) publishOutstanding(ctx context.Context, queues []string, limit int) ([]*row, error) {
+	rows, err := r.store.outstandingRows(ctx, queues, limit)
 	if err != nil {
 		return nil, err
 	}

@@ -4,14 +4,17 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"strconv"
 	"time"
 )
 
 const (
 	// pageRows is the number of rows that a relay numbers at once. From 1,000 values on, MariaDB
 	// turns a list into a subquery.
-	pageRows         = 990
-	statementTimeout = 30 * time.Second
+	pageRows = 990
+	// outstandingRowsMax leaves room for the pages of several relays.
+	outstandingRowsMax = 3 * pageRows
+	statementTimeout   = 30 * time.Second
 	// outstanding selects the rows that hold up their queues.
 	outstanding = "state IN ('sending', 'refused')"
 )
@@ -92,14 +95,11 @@ func (st *store) number(ctx context.Context, ids []int64, producer string, last 
 }
 
 // outstandingRows returns the outstanding rows of some queues, oldest first.
-func (st *store) outstandingRows(ctx context.Context, queues []string, onlyFirst bool) ([]*row, error) {
+func (st *store) outstandingRows(ctx context.Context, queues []string, limit int) ([]*row, error) {
 	s := st.begin()
 	// The function keeps the planner from walking the whole table in the order of its IDs.
 	rest := st.using("by_state") + " WHERE " + outstanding + " AND queue IN (" + s.params(queues) + ") ORDER BY abs(id)"
-	if onlyFirst {
-		rest += " LIMIT 1"
-	}
-	return st.numberedRows(ctx, s, rest)
+	return st.numberedRows(ctx, s, rest+" LIMIT "+strconv.Itoa(limit))
 }
 
 // dueRows returns the rows that were set aside, and whose time for another try has come.

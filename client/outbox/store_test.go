@@ -1,0 +1,63 @@
+package outbox
+
+import (
+	"flag"
+	"strconv"
+	"time"
+
+	"github.com/triagemq/triagemq/client"
+)
+
+var backlogRows = flag.Int("backlog", 25_000, "the number of rows with which the query plans are checked")
+
+// testPlans counts the rows and index entries that the database reads for a sweep. The count must
+// depend neither on the backlog, nor on the rows that were deleted, nor on the statistics.
+func testPlans(s *scene) {
+	s.db.SetMaxOpenConns(1) // The counters belong to the connection.
+	s.declare(client.Queue{Name: s.queue})
+	analyze := func() {
+		s.exec(s.table.choose("VACUUM ANALYZE $table", "ANALYZE TABLE $table PERSISTENT FOR ALL"))
+	}
+	expectCheapSweep := func(when string, pages int) {
+		s.Helper()
+		s.enqueue("a", "completion", client.JobOptions{AfterBatch: "none"})
+		s.relay.retriedAt = time.Time{}
+		before, published := s.countReads(), s.relay.Stats().Published
+		must(s.relay.sweep(s.Context()))(s.T)
+		must(s.table.OldestAge(s.Context(), s.db))(s.T)
+		reads := s.countReads() - before
+		s.Logf("%s, a sweep reads %d entries", when, reads)
+		if reads > 15*pageRows {
+			s.Errorf("%s, a sweep scans the backlog", when)
+		}
+		expectEqual(s.T, "the number of full pages", int(s.relay.Stats().Published-published)/(pageRows-1), pages)
+	}
+	s.declare(client.Queue{Name: "a"})
+	s.exec("ALTER TABLE $table " + s.table.choose("SET (autovacuum_enabled = false)", "STATS_AUTO_RECALC = 0"))
+	analyze()
+	s.fill(s.queue, *backlogRows)
+	expectCheapSweep("with the statistics of an empty table", 1)
+	analyze()
+	expectCheapSweep("with current statistics", 1)
+
+	s.exec("UPDATE $table SET queue = 'missing'")
+	s.drain()
+	s.exec("UPDATE $table SET retry_at = " + s.table.after(-time.Second) + " WHERE state = 'refused'")
+	s.fill(s.queue, 3*pageRows)
+	s.drain()
+	s.fill(s.queue, 2*pageRows)
+	expectCheapSweep("beside a refused backlog", 1)
+	analyze()
+	expectCheapSweep("beside a refused backlog with current statistics", 1)
+}
+
+func (s *scene) countReads() int {
+	if s.table.Dialect == MySQL {
+		const text = "SELECT sum(variable_value) FROM information_schema.session_status WHERE variable_name LIKE 'handler_read%'"
+		return int(must(strconv.ParseFloat(s.column(text)[0], 64))(s.T))
+	}
+	s.exec("SELECT pg_stat_force_next_flush()")
+	const text = `SELECT seq_tup_read + (SELECT sum(idx_tup_read) FROM pg_stat_user_indexes i WHERE i.relid = t.relid)
+		FROM pg_stat_user_tables t WHERE relid = '$table'::regclass`
+	return must(strconv.Atoi(s.column(text)[0]))(s.T)
+}

@@ -43,6 +43,7 @@ var scenarios = map[string]func(*scene){
 	"run":                 testRun,
 	"malformed_rows":      testMalformedRows,
 	"missing_queue":       testMissingQueue,
+	"queue_checked":       testQueueIsCheckedFirst,
 	"full_queue":          testFullQueue,
 	"forbidden_queue":     testForbiddenQueue,
 	"full_key":            testFullKey,

@@ -17,6 +17,7 @@ const (
 	// groupBytesMax limits the rows that are in memory at once, apart from a single larger one.
 	groupBytesMax  = 8 << 20
 	reasonBytesMax = 1000
+	knownQueuesMax = 10_000
 )
 
 // publish publishes numbered rows in their order, and saves the outcome of each. Completion jobs go
@@ -159,20 +160,19 @@ func (p *publishPass) prepare(ctx context.Context, row *row) (m client.Message, 
 	return m, true, nil
 }
 
-// applyQueueOptions sets a job's key, and refuses the options that its queue would ignore.
+// applyQueueOptions sets a job's key, and refuses the options that its queue would ignore. It also
+// finds a missing queue and a stream, for which a publish would count as lost or be accepted.
 func (p *publishPass) applyQueueOptions(ctx context.Context, row *row, m *client.Message) error {
-	if row.key == "" && m.Priority == 0 && m.AfterBatch == "" {
+	hasOptions := row.key != "" || m.Priority != 0 || m.AfterBatch != ""
+	switch {
+	case row.queue == Events && hasOptions:
+		return errors.New("an event cannot have a key or a priority, or complete a batch")
+	case row.queue == Events, !hasOptions && p.knownQueues[row.queue]:
 		return nil
 	}
-	if row.queue == Events {
-		return errors.New("an event cannot have a key or a priority, or complete a batch")
-	}
-	q, known := p.queues[row.queue]
-	if !known {
-		q.JobQueue, q.err = p.client.JobQueue(ctx, row.queue)
-		p.queues[row.queue] = q
-	}
-	switch {
+	switch q := p.describe(ctx, row.queue); {
+	case !hasOptions && p.knownQueues[row.queue]:
+		return nil
 	case q.err != nil:
 		return q.err
 	case m.Priority > q.PriorityMax:
@@ -187,9 +187,32 @@ func (p *publishPass) applyQueueOptions(ctx context.Context, row *row, m *client
 	return nil
 }
 
+// describe asks the broker about a queue, once in each pass.
+func (p *publishPass) describe(ctx context.Context, queue string) queueAnswer {
+	if q, isAnswered := p.queues[queue]; isAnswered {
+		return q
+	}
+	var q queueAnswer
+	q.JobQueue, q.err = p.client.JobQueue(ctx, queue)
+	refusal, isRefusal := errors.AsType[*client.Refusal](q.err)
+	switch {
+	// A user who may publish to every queue need not have a permission on any of them.
+	case q.err == nil, isRefusal && refusal.Code == accessRefused:
+		if len(p.knownQueues) >= knownQueuesMax {
+			clear(p.knownQueues)
+		}
+		p.knownQueues[queue] = true
+	case isRefusal && refusal.Code == preconditionFailed:
+		q.err = &client.Refusal{Reason: refusal.Reason} // The fault is the queue's, and not the row's.
+	}
+	p.queues[queue] = q
+	return q
+}
+
 // These are AMQP reply codes.
 const (
 	noRoute            = 312
+	accessRefused      = 403
 	notFound           = 404
 	preconditionFailed = 406
 )
@@ -220,6 +243,7 @@ func (p *publishPass) decide(ctx context.Context, row *row, err error) bool {
 	}
 	if row.outcome == refused {
 		p.refusals[row.queue] = row.reason
+		delete(p.knownQueues, row.queue)
 	}
 	return true
 }

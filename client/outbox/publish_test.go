@@ -5,11 +5,13 @@ import (
 	"strconv"
 	"strings"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"github.com/triagemq/triagemq/client"
 )
 
 func testMalformedRows(s *scene) {
-	s.declare(client.Queue{Name: s.queue})
+	s.declare(client.Queue{Name: s.queue, Arguments: client.Headers{"x-max-priority": 9}})
 	faults := []struct{ column, value, want string }{
 		{"body", "{", "not a JSON object"},
 		{"body", "", "not a JSON object"},
@@ -53,13 +55,13 @@ func testMalformedRows(s *scene) {
 	s.expectRows()
 }
 
-// expectOnlyQueueHeld checks that the scene's queue refuses jobs until repair is called, and that
-// the queues before and after it in the alphabet do not wait.
-func (s *scene) expectOnlyQueueHeld(reason string, repair func()) {
+// expectOnlyQueueHeld checks that rows for a destination wait until repair is called, and then
+// arrive in the scene's queue. The queues before and after it in the alphabet must not wait.
+func (s *scene) expectOnlyQueueHeld(destination, reason string, repair func()) {
 	before, after := "a."+s.queue, "z."+s.queue
 	s.declare(client.Queue{Name: before}, client.Queue{Name: after})
 	for _, kinds := range [][]string{{"1", "2"}, {"3"}} {
-		for _, queue := range []string{after, s.queue, before} {
+		for _, queue := range []string{after, destination, before} {
 			s.insert(queue, kinds...)
 		}
 		s.retry()
@@ -75,7 +77,7 @@ func (s *scene) expectOnlyQueueHeld(reason string, repair func()) {
 }
 
 func testMissingQueue(s *scene) {
-	s.expectOnlyQueueHeld("does not exist", func() { s.declare(client.Queue{Name: s.queue}) })
+	s.expectOnlyQueueHeld(s.queue, "does not exist", func() { s.declare(client.Queue{Name: s.queue}) })
 
 	// The relay cannot check a priority without the queue.
 	s.enqueue("missing_too", "urgent", client.JobOptions{Priority: 1})
@@ -85,24 +87,59 @@ func testMissingQueue(s *scene) {
 	s.expectError("urgent", "does not exist")
 }
 
+// A publish to a missing queue would count as a lost message in the broker's findings.
+func testQueueIsCheckedFirst(s *scene) {
+	publishes := 0
+	count := func(context.Context, *client.Message) func(error) {
+		publishes++
+		return nil
+	}
+	conf := client.Config{Endpoints: []string{s.broker.URL}, OnPublish: []func(context.Context, *client.Message) func(error){count}}
+	c := must(client.Open(s.Context(), conf))(s.T)
+	defer c.Close(context.Background())
+	s.relay = s.newRelay(c)
+	s.declare(client.Queue{Name: s.queue}, client.Queue{Name: "stream", Arguments: client.Headers{"x-queue-type": "stream"}})
+	s.insert(s.queue, "first")
+	s.insert("absent", "missing")
+	s.insert("stream", "stream")
+	s.drain()
+	s.expectRows("missing refused", "stream refused")
+	s.expectError("stream", "is a stream")
+	expectEqual(s.T, "the number of publishes", publishes, 1)
+
+	s.onChannel(func(ch *amqp.Channel) { must(ch.QueueDelete(s.queue, false, false, false))(s.T) })
+	s.insert(s.queue, "deleted")
+	s.drain()
+	s.retry()
+	s.expectError("deleted", "does not exist")
+	expectEqual(s.T, "the number of publishes", publishes, 2)
+}
+
 func testFullQueue(s *scene) {
 	s.declare(client.Queue{Name: s.queue, LengthMax: 3})
 	s.insert(s.queue, "x", "y", "z")
 	s.drain()
-	s.expectOnlyQueueHeld("full", func() { s.expectJobs(s.queue, "x", "y", "z") })
+	s.expectOnlyQueueHeld(s.queue, "full", func() { s.expectJobs(s.queue, "x", "y", "z") })
 }
 
+// One permission covers the jobs of all queues, so it is the events that are forbidden here.
 func testForbiddenQueue(s *scene) {
 	s.declare(client.Queue{Name: s.queue})
+	check(s.T, s.client.Declare(s.Context(), client.Topology{Bindings: []client.Binding{{From: Events, Queue: s.queue, Key: "*"}}}))
 	s.put("users/relay", `{"password": "a long secret", "tags": ""}`)
-	s.put("permissions/%2F/relay", `{"configure": "", "write": "^[az]\\.", "read": ""}`)
+	s.put("permissions/%2F/relay", `{"configure": "", "write": "^amq\\.default$", "read": ""}`)
 	url := strings.Replace(s.broker.URL, "guest:guest", "relay:a%20long%20secret", 1)
 	c := must(client.Open(s.Context(), client.Config{Endpoints: []string{url}}))(s.T)
 	defer c.Close(context.Background())
 	s.relay = s.newRelay(c)
-	s.expectOnlyQueueHeld("ACCESS_REFUSED", func() {
-		s.put("permissions/%2F/relay", `{"configure": "", "write": ".*", "read": ""}`)
+	s.expectOnlyQueueHeld(Events, "ACCESS_REFUSED", func() {
+		s.put("permissions/%2F/relay", `{"configure": "", "write": "^amq", "read": ""}`)
 	})
+
+	// This user cannot learn whether a priority would take effect.
+	s.enqueue(s.queue, "urgent", client.JobOptions{Priority: 1})
+	s.drain()
+	s.expectError("urgent", "refused for user")
 }
 
 func testFullKey(s *scene) {

@@ -72,6 +72,8 @@ type Relay struct {
 	producer  string // of publisher
 	retriedAt time.Time
 	loggedAt  map[string]time.Time // by the message of the log line
+	// knownQueues get jobs without options at once. The relay first asks the broker about any other.
+	knownQueues map[string]bool
 
 	mu      sync.Mutex // guards the fields below
 	stats   Stats
@@ -79,8 +81,8 @@ type Relay struct {
 }
 
 // NewRelay returns a relay that publishes to the virtual host of c. It uses one connection of db at
-// a time. Behind PgBouncer's transaction mode, db must not use named prepared statements; with pgx,
-// set default_query_exec_mode=exec.
+// a time. With pgx, set default_query_exec_mode=exec. Named prepared statements fail behind
+// PgBouncer's transaction mode, and can keep the plan for an empty table when a backlog arrives.
 func NewRelay(db *sql.DB, c *client.Client, conf RelayConfig) (*Relay, error) {
 	if conf.PollInterval < 0 {
 		return nil, errors.New("outbox: RelayConfig.PollInterval must not be negative")
@@ -89,7 +91,10 @@ func NewRelay(db *sql.DB, c *client.Client, conf RelayConfig) (*Relay, error) {
 		return nil, err
 	}
 	conf.PollInterval, conf.Logger = cmp.Or(conf.PollInterval, DefaultPollInterval), cmp.Or(conf.Logger, slog.Default())
-	return &Relay{conf: conf, store: &store{conf.Table, db}, client: c, loggedAt: map[string]time.Time{}}, nil
+	return &Relay{
+		conf: conf, store: &store{conf.Table, db}, client: c,
+		loggedAt: map[string]time.Time{}, knownQueues: map[string]bool{},
+	}, nil
 }
 
 // Stats returns the relay's counters. It is safe to call while the relay runs.

@@ -47,7 +47,7 @@ func (s *scene) numberRows(producer string, last int64) []*row {
 // publishWithoutSaving does what a relay has done when it dies just before its delete.
 func (s *scene) publishWithoutSaving(rows []*row) {
 	s.Helper()
-	pass := publishPass{Relay: s.newRelay(s.client), refusals: map[string]string{}}
+	pass := publishPass{Relay: s.newRelay(s.client), queues: map[string]queueAnswer{}, refusals: map[string]string{}}
 	check(s.T, pass.send(s.Context(), rows))
 }
 

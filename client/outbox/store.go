@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"math"
 	"strconv"
 	"time"
 )
@@ -15,8 +16,6 @@ const (
 	// outstandingRowsMax leaves room for the pages of several relays.
 	outstandingRowsMax = 3 * pageRows
 	statementTimeout   = 30 * time.Second
-	// outstanding selects the rows that hold up their queues.
-	outstanding = "state IN ('sending', 'refused')"
 )
 
 // store has the relay's statements.
@@ -60,6 +59,13 @@ func query[T any](ctx context.Context, st *store, s *statement, text string, col
 	return list, nil
 }
 
+// outstanding returns what follows FROM to select the rows that hold up their queues.
+func (st *store) outstanding(condition string) string {
+	rows := st.using("by_state") + " WHERE state IN ('sending', 'refused')" + condition
+	// With the order and the limit, PostgreSQL reads the index even if many rows are refused.
+	return st.choose("(SELECT * FROM "+rows+" ORDER BY state, queue, id"+st.limit(math.MaxInt32)+") o", rows)
+}
+
 // heldQueue is a queue with outstanding rows.
 type heldQueue struct {
 	name  string
@@ -67,8 +73,7 @@ type heldQueue struct {
 }
 
 func (st *store) heldQueues(ctx context.Context) ([]*heldQueue, error) {
-	text := "SELECT queue, coalesce(max(retry_at) <= " + st.now() + ", true) FROM " + st.using("by_state") +
-		" WHERE " + outstanding + " GROUP BY queue"
+	text := "SELECT queue, coalesce(max(retry_at) <= " + st.now() + ", true) FROM " + st.outstanding("") + " GROUP BY queue"
 	return query(ctx, st, st.begin(), text, func(q *heldQueue) []any { return []any{&q.name, &q.isDue} })
 }
 
@@ -80,7 +85,7 @@ func (st *store) newRows(ctx context.Context, after *string) ([]*row, error) {
 	if after != nil {
 		text += " AND queue > " + s.param(*after)
 	}
-	text += fmt.Sprintf(" ORDER BY queue, id LIMIT %d", pageRows)
+	text += " ORDER BY queue, id" + st.limit(pageRows)
 	return query(ctx, st, s, text, func(r *row) []any { return []any{&r.id, &r.queue} })
 }
 
@@ -98,14 +103,14 @@ func (st *store) number(ctx context.Context, ids []int64, producer string, last 
 func (st *store) outstandingRows(ctx context.Context, queues []string, limit int) ([]*row, error) {
 	s := st.begin()
 	// The function keeps the planner from walking the whole table in the order of its IDs.
-	rest := st.using("by_state") + " WHERE " + outstanding + " AND queue IN (" + s.params(queues) + ") ORDER BY abs(id)"
+	rest := st.outstanding(" AND queue IN ("+s.params(queues)+")") + " ORDER BY abs(id)"
 	return st.numberedRows(ctx, s, rest+" LIMIT "+strconv.Itoa(limit))
 }
 
 // dueRows returns the rows that were set aside, and whose time for another try has come.
 func (st *store) dueRows(ctx context.Context) ([]*row, error) {
-	const format = "%s WHERE state IN ('waiting', 'failed') AND retry_at <= %s ORDER BY retry_at LIMIT %d"
-	return st.numberedRows(ctx, st.begin(), fmt.Sprintf(format, st.using("by_retry"), st.now(), pageRows))
+	const format = "%s WHERE state IN ('waiting', 'failed') AND retry_at <= %s ORDER BY retry_at%s"
+	return st.numberedRows(ctx, st.begin(), fmt.Sprintf(format, st.using("by_retry"), st.now(), st.limit(pageRows)))
 }
 
 const rowSize = "octet_length(body) + coalesce(octet_length(headers), 0)"

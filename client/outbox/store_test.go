@@ -37,6 +37,11 @@ func testPlans(s *scene) {
 	analyze()
 	s.fill(s.queue, *backlogRows)
 	expectCheapSweep("with the statistics of an empty table", 1)
+	for range *backlogRows / pageRows / 2 {
+		must(s.relay.sweep(s.Context()))(s.T)
+	}
+	must(s.table.OldestAge(s.Context(), s.db))(s.T) // PostgreSQL visits each deleted entry once.
+	expectCheapSweep("after half of the rows were deleted", 1)
 	analyze()
 	expectCheapSweep("with current statistics", 1)
 

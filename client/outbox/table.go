@@ -92,6 +92,12 @@ func (t Table) using(index string) string {
 	return t.quoted() + t.choose("", " FORCE INDEX ("+index+")")
 }
 
+// limit hides the count from PostgreSQL's planner, which then reads an index in order. If old
+// statistics let it expect fewer rows than the count, it would read and sort them all.
+func (t Table) limit(count int) string {
+	return fmt.Sprintf(t.choose(" LIMIT (SELECT %d)", " LIMIT %d"), count)
+}
+
 // now is the database's time. The relay's own clock is never compared with it.
 func (t Table) now() string { return t.choose("statement_timestamp()", "utc_timestamp(6)") }
 

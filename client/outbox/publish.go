@@ -171,8 +171,6 @@ func (p *publishPass) applyQueueOptions(ctx context.Context, row *row, m *client
 		return nil
 	}
 	switch q := p.describe(ctx, row.queue); {
-	case !hasOptions && p.knownQueues[row.queue]:
-		return nil
 	case q.err != nil:
 		return q.err
 	case m.Priority > q.PriorityMax:
@@ -187,7 +185,8 @@ func (p *publishPass) applyQueueOptions(ctx context.Context, row *row, m *client
 	return nil
 }
 
-// describe asks the broker about a queue, once in each pass.
+// describe asks the broker about a queue, once in each pass. It answers every user who may publish
+// to that queue.
 func (p *publishPass) describe(ctx context.Context, queue string) queueAnswer {
 	if q, isAnswered := p.queues[queue]; isAnswered {
 		return q
@@ -196,8 +195,7 @@ func (p *publishPass) describe(ctx context.Context, queue string) queueAnswer {
 	q.JobQueue, q.err = p.client.JobQueue(ctx, queue)
 	refusal, isRefusal := errors.AsType[*client.Refusal](q.err)
 	switch {
-	// A user who may publish to every queue need not have a permission on any of them.
-	case q.err == nil, isRefusal && refusal.Code == accessRefused:
+	case q.err == nil:
 		if len(p.knownQueues) >= knownQueuesMax {
 			clear(p.knownQueues)
 		}
@@ -212,7 +210,6 @@ func (p *publishPass) describe(ctx context.Context, queue string) queueAnswer {
 // These are AMQP reply codes.
 const (
 	noRoute            = 312
-	accessRefused      = 403
 	notFound           = 404
 	preconditionFailed = 406
 )

@@ -136,10 +136,13 @@ func testForbiddenQueue(s *scene) {
 		s.put("permissions/%2F/relay", `{"configure": "", "write": "^amq", "read": ""}`)
 	})
 
-	// This user cannot learn whether a priority would take effect.
-	s.enqueue(s.queue, "urgent", client.JobOptions{Priority: 1})
+	s.put("permissions/%2F/relay", `{"configure": "", "write": "", "read": ""}`)
+	s.insert("a."+s.queue, "known")
+	s.insert(s.queue, "unknown")
 	s.drain()
-	s.expectError("urgent", "refused for user")
+	s.expectRows("known refused", "unknown refused")
+	s.expectError("known", "refused for user")
+	s.expectError("unknown", "refused for user")
 }
 
 func testFullKey(s *scene) {

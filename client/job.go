@@ -65,6 +65,9 @@ func (j Job[A]) EnqueueWith(ctx context.Context, c *Client, args A, options JobO
 	if err != nil {
 		return "", err
 	}
+	if _, err := m.properties(); err != nil { // An invalid job must not create its queue.
+		return "", err
+	}
 	if err := c.prepareJobQueue(ctx, j.Queue); err != nil {
 		return "", err
 	}

@@ -7,8 +7,9 @@ from contextlib import contextmanager
 
 import pytest
 from core_support import eventually
+from pika.compat import long
 
-from triagemq import App, Middleware, Reject, RetryAfter, Snooze
+from triagemq import App, Job, Middleware, Reject, RetryAfter, Snooze
 from triagemq.attempt import Attempt
 
 
@@ -187,3 +188,23 @@ def test_middleware_nests_and_can_replace_the_error(is_async):
     outcome = run(fails if is_async else raising(KeyError()), app=app)
     assert calls == ["outer", "inner"]
     assert outcome.report.startswith(b"Reject: inner\n")
+
+
+def test_the_log_has_a_late_success_and_the_shortest_delay(caplog):
+    app = App()
+
+    @app.job("late", timeout=1000)
+    def late(job):
+        job._control.deadline = 0
+
+    app.job("failing")(lambda: 1 / 0)
+    assert Attempt(app, "default", "late", "1", b"{}", {}).run().kind == "succeeded"
+    assert "has exceeded its timeout of 1000 s" in caplog.text
+    Attempt(app, "default", "failing", "2", b"{}", {}).run()
+    assert "will be retried in at least" in caplog.text
+
+
+def test_a_batch_outcome_has_plain_integers():
+    counts = {f"x-batch-{n}": long(2) for n in ("succeeded", "failed", "canceled", "pending")}
+    job = Job(headers={"x-batch-done": "b", "x-batch-outcome": "incomplete", **counts})
+    assert "succeeded=2," in repr(job.batch)

@@ -9,16 +9,17 @@ from pathlib import Path
 import django
 import pytest
 from asgiref.sync import async_to_sync
+from core_support import declare
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import CommandError, call_command
 from django.db import connection, connections, transaction
 from django.tasks import signals, task_backends
-from django.tasks.exceptions import TaskResultDoesNotExist
+from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
 from django.test import override_settings
 from worker_process import environment, read_until, worker_process
 
-from triagemq import App, Canceled, InvalidJob, Refused, Reject, Snooze
+from triagemq import App, Canceled, Error, InvalidJob, JobFailed, Refused, Reject, Snooze
 from triagemq.django import get_app
 from triagemq.testing import Recorder, connect, run_worker
 
@@ -84,14 +85,25 @@ def finished(result):
 
 def test_a_task_becomes_a_job(tasks, recorder):
     when = datetime(2040, 1, 1, tzinfo=UTC)
-    result = tasks.add.using(priority=-100, queue_name="mail", run_after=when).enqueue(1, b=2)
+    result = tasks.add.using(priority=0, queue_name="mail", run_after=when).enqueue(1, b=2)
     tasks.add.using(priority=100).enqueue(1)
     first, second = recorder.enqueued
     assert (first.type, first.queue, first.id) == ("store.tasks.add", "mail", result.id)
     assert (first.args, first.options["run_at"]) == ({"a": 1, "b": 2}, when)
-    assert (first.priority, second.priority) == (0, 200)
+    assert (first.priority, second.priority) == (0, 100)
     assert (result.status, result.args, result.kwargs) == ("READY", [1], {"b": 2})
     assert result.enqueued_at is not None
+
+
+def test_tasks_jobs_and_events_have_one_scale_of_priorities(tasks, queries, recorder):
+    tasks.add.enqueue(1)
+    queries.plain.enqueue()
+    get_app().event("sold").publish()
+    tasks.add.using(priority=7).enqueue(1)
+    queries.plain.using(priority=7).enqueue()
+    assert [job.priority for job in recorder.enqueued] == [0, 0, 0, 7, 7]
+    with pytest.raises(InvalidTask, match="from 0 to 100"):
+        tasks.add.using(priority=-1)
 
 
 def test_a_naive_time_is_in_the_projects_zone(tasks, recorder):
@@ -174,6 +186,78 @@ def test_on_commit_waits_for_the_commit(tasks, heard):
             assert recorder.enqueued == heard == []
     assert [job.id for job in recorder.enqueued] == [result.id]
     assert heard == [("enqueued", "READY")]
+
+
+def test_a_failed_send_does_not_lose_the_later_tasks(tasks, url, caplog):
+    with changed_settings(OPTIONS={"on_commit": True}), connect(get_app(), url):
+        full = {"x-max-length": 0, "x-overflow": "reject-publish", "x-job-records": True}
+        declare(url, "mail", full)
+        with transaction.atomic():
+            with pytest.raises(InvalidJob, match="16 MiB"):
+                tasks.add.enqueue("x" * (16 << 20))
+            refused, later = tasks.greet.enqueue("Ada"), tasks.add.enqueue(1)
+            with pytest.raises(TaskResultDoesNotExist, match="after the commit"):
+                later.refresh()
+        later.refresh()
+        assert (refused.status, later.status) == ("FAILED", "READY")
+        assert refused.errors[0].exception_class is Refused
+        assert f"Cannot send task store.tasks.greet {refused.id}" in caplog.text
+        with pytest.raises(Refused):  # Without a transaction, the caller gets the error.
+            tasks.greet.enqueue("Ada")
+
+
+def test_sqlite_migrates_but_has_no_outbox(tasks):
+    call_command("migrate", verbosity=0)
+    assert connection.introspection.table_names() == ["django_migrations"]
+    with changed_settings(OPTIONS={"outbox": True}):
+        for enqueue in (tasks.add.enqueue, get_app().remote("other").enqueue):
+            with pytest.raises(InvalidJob, match="no relay reads sqlite"):
+                enqueue(a=1)
+
+
+def test_a_recorder_forgets_what_django_rolls_back(tasks):
+    with changed_settings(OPTIONS={"outbox": True}), Recorder(get_app()) as recorder:
+        tasks.add.enqueue(1)
+        with transaction.atomic():  # A TestCase never commits this.
+            kept = tasks.add.enqueue(2)
+            with pytest.raises(KeyError), transaction.atomic():
+                lost = tasks.add.enqueue(3)
+                raise KeyError
+            recorder.drain()
+            assert [job.args["a"] for job in recorder.enqueued] == [1, 2]
+        assert tasks.add.get_result(kept.id).return_value == 2
+        with pytest.raises(TaskResultDoesNotExist):
+            lost.refresh()
+
+
+def test_a_drain_skips_what_a_handler_rolls_back():
+    with changed_settings(OPTIONS={"outbox": True}), Recorder(get_app()) as recorder:
+        child = get_app().job("child")(lambda: pytest.fail("the job was rolled back"))
+
+        @get_app().job("parent")
+        def parent():
+            with transaction.atomic():
+                child.enqueue()
+                transaction.set_rollback(True)
+
+        parent.enqueue()
+        recorder.drain()
+
+
+def test_a_task_with_a_long_result_is_successful(tasks, recorder):
+    result = tasks.greet.enqueue("x" * 20_000)
+    recorder.drain()
+    result.refresh()
+    assert result.status == "SUCCESSFUL"
+    with pytest.raises(Error, match="16 KiB"):
+        _ = result.return_value
+
+
+def test_a_canceled_task_has_an_error(tasks, url):
+    with connect(get_app(), url):
+        result = tasks.add.enqueue(1)
+        get_app().ref("default", result.id).cancel()
+        assert finished(result).errors[0].exception_class is JobFailed
 
 
 def test_a_failed_task_is_retried_with_signals(tasks, url, heard):
@@ -275,6 +359,8 @@ def test_threads_share_one_app():
         ({"QUEUES": "mail"}, "QUEUES must list"),
         ({"OPTIONS": {"imports": "store.listed"}}, "imports must be a list"),
         ({"OPTIONS": {"on_commit": "other"}}, "on_commit must be"),
+        ({"OPTIONS": {"outbox": "other"}}, "outbox must be"),
+        ({"OPTIONS": {"outbox": True, "on_commit": True}}, "no effect with outbox"),
     ],
 )
 def test_invalid_settings_are_refused(changes, message):

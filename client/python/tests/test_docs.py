@@ -25,6 +25,8 @@ IMPORTS = """
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
+from sqlalchemy import text
+from sqlalchemy.orm import Session
 """
 
 long = pytest.mark.skipif(not os.environ.get("TRIAGEMQ_TEST_LONG"), reason="it is a long test")

@@ -344,3 +344,20 @@ def test_an_unanswered_cancellation_is_unknown(node, queue):
         with pytest.raises(Unknown):
             ref.cancel()
         proxy.cut()
+
+
+def test_a_stream_takes_no_jobs(node, queue):
+    declare(node.url, queue, {"x-queue-type": "stream"})
+    with App(node.url) as app:
+        for _ in range(2):
+            with pytest.raises(Refused, match="stream"):
+                app.remote("a", queue=queue).enqueue()
+
+
+def test_a_producer_warns_once_about_a_queue_with_other_settings(node, queue, caplog):
+    declare(node.url, queue, {})
+    with App(node.url) as app:
+        app.queue(queue, rate="10/s")
+        app.remote("a", queue=queue).enqueue()
+        app.remote("a", queue=queue, priority=1).enqueue()
+    assert caplog.text.count("--rate") == 1

@@ -165,3 +165,26 @@ def test_a_virtual_host_without_job_headers_refuses_their_options(node, queue):
         app.remote("a").enqueue()
         with pytest.raises(InvalidJob, match="no job headers"):
             app.remote("a").using(run_in=60).enqueue()
+
+
+def test_the_documented_permissions_are_enough(node, queue):
+    rights = {"configure": "^$", "write": "^amq[.]default$", "read": "^$"}
+    url = add_tenant(node, queue, "secret", ALL_RIGHTS)
+
+    def permit(**changes):
+        api(node.http, "PUT", f"permissions/{queue}%2Feu/{queue}", rights | changes)
+
+    with App(url) as app:
+        sold = app.event("sold")
+        job = sold.subscribe(queue="mail")(lambda: 1)
+        app.schedule("@yearly", job.prepare())
+        permit(configure="^mail$", write="^(mail|amq[.]default)$", read="^(mail|amq[.]topic)$")
+        with working(app):
+            assert job.enqueue().result(PATIENCE) == 1
+    permit()
+    with App(url) as app:
+        app.remote("sold", queue="mail").enqueue()
+    permit(write="^amq[.](default|topic)$", read="^mail$")
+    with App(url) as app:
+        app.remote("sold", queue="mail", priority=1).enqueue().cancel()
+        app.event("sold").publish()

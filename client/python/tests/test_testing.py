@@ -209,3 +209,13 @@ def test_start_node_explains_a_server_that_does_not_start(tmp_path, script, time
     with pytest.raises(RuntimeError, match=message):
         with start_node(binary=str(server), timeout=timeout):
             pass
+
+
+def test_a_recorder_refuses_what_a_node_would():
+    app = App()
+    job = app.job("a")(lambda text="": None)
+    with Recorder(app):
+        with pytest.raises(InvalidJob, match="16 MiB"):
+            job.enqueue("x" * (16 << 20))
+        with pytest.raises(InvalidJob, match="keys=True"):
+            job.using(key="acme").enqueue()

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import subprocess
 import threading
 
 import pika
@@ -263,7 +264,7 @@ def test_a_worker_saves_and_deletes_schedules(node, app, queue):
         with working(later):
             assert name not in [s["name"] for s in api(node.http, "GET", "schedules/%2F")]
         later.schedule("61 * * * *", tick.prepare(n=5))
-        with pytest.raises(triagemq.Refused):
+        with pytest.raises(ConfigurationError, match="cron"):
             Worker(later).run()
 
 
@@ -294,6 +295,17 @@ def test_a_worker_does_not_start_with_settings_that_cannot_take_effect(node, app
     app.queue(queue, rate="10/s")
     with pytest.raises(ConfigurationError, match="(?s)--rate.*--delivery-limit 3"):
         Worker(app).run()
+
+
+def test_a_worker_only_warns_about_an_operators_delivery_limit(node, app, queue, caplog):
+    app.job("a", queue=queue, attempts=50)(lambda: None)
+    with working(app):  # The new queue allows all attempts.
+        assert "allows only" not in caplog.text
+    binary = os.environ.get("TRIAGEMQ_BINARY", "triagemq")
+    command = [binary, "queue", "set", queue, "--delivery-limit", "1", "--url", node.http]
+    subprocess.run(command, check=True)
+    with working(app):
+        assert "has 50 attempts, but its queue allows only 2" in caplog.text
 
 
 def test_a_worker_accepts_the_queue_that_its_options_have_created(app, queue):

@@ -14,6 +14,7 @@ from .durations import Duration, to_seconds
 from .errors import ConfigurationError
 from .handler import Handler, HandlerOptions
 from .middleware import Middleware
+from .outbox import DEFAULT_TABLE, Outbox, Table
 from .prepared import PreparedJob, check_integer, check_name
 from .queues import Queue, QueueOptions
 from .ref import JobRef
@@ -27,6 +28,7 @@ class App:
     TRIAGEMQ_AMQP, or else a node on this machine. The App connects when it is first used.
     `token` replaces the password. If it is a function, it is called again before the token expires.
     `enqueue_timeout` is how long a request waits for the cluster, for example during a failover.
+    `outbox_table` is the table for the jobs that are enqueued with a transaction.
     """
 
     def __init__(
@@ -36,9 +38,13 @@ class App:
         token: str | Callable[[], str] | None = None,
         ssl_context: ssl.SSLContext | None = None,
         enqueue_timeout: Duration = 30,
+        outbox_table: str = DEFAULT_TABLE,
     ) -> None:
         with _configuring("App"):
             self.enqueue_timeout = to_seconds("enqueue_timeout", enqueue_timeout, positive=True)
+            self.outbox: Outbox = Table(outbox_table)
+        self.default_tx: object = None
+        """The `tx` of the jobs that have none. The back end for Django sets it."""
         self.queues: dict[str, Queue] = {}
         self.middleware: list[Middleware] = []
         self.cluster = Cluster(url, token, ssl_context)
@@ -124,12 +130,17 @@ class App:
         """Like `enqueue`. If the caller is canceled, the job is stored either once or never."""
         return await plan.arun(enqueue.one(self, job))
 
-    def enqueue_many(self, jobs: Iterable[PreparedJob]) -> list[JobRef[Any]]:
-        """Stores jobs in order, many at a time. A BulkError has the outcome of each."""
-        return plan.run(enqueue.many(self, jobs))
+    def enqueue_many(self, jobs: Iterable[PreparedJob], *, tx: object = None) -> list[JobRef[Any]]:
+        """Stores jobs in order, many at a time. A BulkError has the outcome of each.
 
-    async def aenqueue_many(self, jobs: Iterable[PreparedJob]) -> list[JobRef[Any]]:
-        return await plan.arun(enqueue.many(self, jobs))
+        With `tx`, there is no BulkError. Roll the transaction back after any exception.
+        """
+        return plan.run(enqueue.many(self, jobs, tx))
+
+    async def aenqueue_many(
+        self, jobs: Iterable[PreparedJob], *, tx: object = None
+    ) -> list[JobRef[Any]]:
+        return await plan.arun(enqueue.many(self, jobs, tx))
 
     def enqueue_batch(
         self,
@@ -138,12 +149,13 @@ class App:
         then: PreparedJob,
         name: str | None = None,
         timeout: Duration | None = None,
+        tx: object = None,
     ) -> JobRef[Any]:
         """Stores the members, and returns the job `then`, which runs when they have all ended.
 
         That job is sent only if every member is confirmed. It runs at the latest after `timeout`.
         """
-        return plan.run(enqueue.batch(self, members, then, name, timeout))
+        return plan.run(enqueue.batch(self, members, then, name, timeout, tx))
 
     async def aenqueue_batch(
         self,
@@ -152,8 +164,9 @@ class App:
         then: PreparedJob,
         name: str | None = None,
         timeout: Duration | None = None,
+        tx: object = None,
     ) -> JobRef[Any]:
-        return await plan.arun(enqueue.batch(self, members, then, name, timeout))
+        return await plan.arun(enqueue.batch(self, members, then, name, timeout, tx))
 
     def close(self) -> None:
         """Closes the connections, which is optional. A later request opens new ones."""

@@ -159,6 +159,10 @@ class Attempt:
         # A handler that returns after its timeout has done its work, so it must not run again.
         if self.control.stop_reason:
             return Outcome("stopped", _text(self.control.stop_reason))
+        if time.monotonic() >= self.control.deadline:
+            assert self.handler
+            text = "%r has exceeded its timeout of %g s, but has returned, so it succeeds."
+            log.warning(text, self.job, self.handler.timeout)
         try:
             return Outcome("succeeded", b"" if result is None else encoding.encode(result))
         except ValueError as error:
@@ -207,10 +211,12 @@ class Attempt:
         if not log.isEnabledFor(level):
             return outcome
         seconds = time.monotonic() - self._began
+        # The queue's own back-off applies if it is longer.
+        delay = f"{outcome.delay:.1f} s" if outcome.exact else f"at least {outcome.delay:.1f} s"
         verb = {
             "succeeded": "succeeded",
-            "retry": f"failed, and will be retried in {outcome.delay:.1f} s",
-            "snooze": f"was snoozed for {outcome.delay:.1f} s",
+            "retry": f"failed, and will be retried in {delay}",
+            "snooze": f"was snoozed for {delay}",
             "stopped": "was stopped",
         }
         text = "failed, and is now a dead letter" if is_dead else verb[kind]

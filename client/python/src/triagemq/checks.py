@@ -3,16 +3,18 @@
 import logging
 import time
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
 from .amqp import Connection
 from .errors import InvalidJob, Refused
 from .prepared import OPTION_HEADERS, PreparedJob
 from .queues import Queue
-from .session import QueueNotFound, Session
+from .session import NotAuthorised, QueueNotFound, Session
 
 log = logging.getLogger("triagemq")
 
+_BODY_BYTES_MAX = 16 << 20
 _CACHE_SECONDS = 60
 _CACHE_SIZE_MAX = 10_000
 _CAPABILITIES = dict.fromkeys(OPTION_HEADERS.values(), "triagemq.job_keys") | {
@@ -27,6 +29,7 @@ class Checks:
     def __init__(self, queues: Mapping[str, Queue]) -> None:
         self._queues = queues
         self._answers: dict[tuple[str, str], tuple[float, dict[str, Any]]] = {}
+        self._usable: set[str] = set()  # A plain job needs no question about these queues.
 
     def headers(self, job: PreparedJob, connection: Connection) -> dict[str, Any] | None:
         """Returns the headers to send, or None if `refresh` must run first."""
@@ -36,8 +39,9 @@ class Checks:
             if not connection.has(_CAPABILITIES[header]):
                 raise _invalid(job, f"the broker lacks the capability {_CAPABILITIES[header]}")
         headers = dict(job.headers)
-        if not (job.is_event or job.key or job.priority or "x-after-batch" in headers):
-            return headers
+        if _is_plain(job):
+            is_checked = job.queue in self._usable or not connection.has("triagemq.queue")
+            return headers if is_checked else None
         expires, answer = self._answers.get(_subject(job), (0, {}))
         if expires < time.monotonic() or _objection(job, answer):
             return None
@@ -47,6 +51,13 @@ class Checks:
 
     async def refresh(self, job: PreparedJob, session: Session) -> None:
         """Asks the broker, and raises an error if the job must not be sent."""
+        if len(self._usable) >= _CACHE_SIZE_MAX:
+            self._usable.clear()
+        if _is_plain(job):
+            with suppress(NotAuthorised):  # A publish needs no permission on the queue.
+                await self._describe(job, session)
+            self._usable.add(job.queue)
+            return
         answer = {} if job.is_event else await self._describe(job, session)
         for queue in list(self._queues.values()):
             if job.is_event and job.type in queue.events:
@@ -65,14 +76,18 @@ class Checks:
             await self._subscribe(queue, event, session)
 
     async def _describe(self, job: PreparedJob, session: Session) -> dict[str, Any]:
+        queue = self._queues.get(job.queue) or Queue(job.queue)
         try:
-            return await session.ask("triagemq.queue", job.queue, {})
+            answer = await session.ask("triagemq.queue", queue.name, queue.arguments)
         except QueueNotFound:
-            queue = self._queues.get(job.queue) or Queue(job.queue)
-        if job.key and "x-key-from" not in queue.arguments:
-            raise _invalid(job, f"a key needs app.queue({job.queue!r}, keys=True)")
-        await self.declare(job.queue, session)
-        return await session.describe(queue)
+            _check_key(job, queue)
+            await self.declare(queue.name, session)
+            answer = await session.describe(queue)
+        if queue.name not in self._usable:
+            for difference in answer.get("differences") or []:
+                log.warning("%s", difference["text"])
+        self._usable.add(queue.name)
+        return answer
 
     async def _subscribe(self, queue: Queue, event: str, session: Session) -> None:
         try:
@@ -84,6 +99,27 @@ class Checks:
         except Refused as refusal:
             # A publisher may lack the right to read the queue. The worker binds it in any case.
             log.warning("Cannot subscribe queue %s to %s: %s", queue.name, event, refusal)
+
+
+def check_offline(job: PreparedJob, queues: Mapping[str, Queue]) -> None:
+    """Raises InvalidJob for the faults that are known without asking the broker."""
+    if len(job.body) > _BODY_BYTES_MAX:
+        raise _invalid(job, "its arguments are larger than 16 MiB")
+    queue = queues.get(job.queue)
+    if queue is None:  # The queue belongs to another program.
+        return
+    _check_key(job, queue)
+    if "x-after-batch" in job.headers and "x-key-ordered" in queue.arguments:
+        raise _invalid(job, f"a completion job cannot wait in the ordered queue {job.queue!r}")
+
+
+def _check_key(job: PreparedJob, queue: Queue) -> None:
+    if job.key and "x-key-from" not in queue.arguments:
+        raise _invalid(job, f"a key needs app.queue({job.queue!r}, keys=True)")
+
+
+def _is_plain(job: PreparedJob) -> bool:
+    return not (job.is_event or job.key or job.priority or "x-after-batch" in job.headers)
 
 
 def _subject(job: PreparedJob) -> tuple[str, str]:

@@ -22,7 +22,7 @@ from .amqp import Channel, Closed
 from .attempt import Attempt, Outcome
 from .errors import Canceled, ConfigurationError, Refused
 from .queues import Queue
-from .session import Session
+from .session import BadRequest, Session
 
 if TYPE_CHECKING:
     from .app import App
@@ -59,23 +59,35 @@ class Consumer:
                 problems.append(difference["text"])
         for name, handler in queue.handlers.items():
             if handler.attempts and 0 <= answer["delivery_limit"] < handler.attempts - 1:
-                problems.append(
+                problem = (
                     f"Job {name!r} has {handler.attempts} attempts, but its queue allows only "
                     f"{answer['delivery_limit'] + 1}. Run: triagemq queue set {queue.name} "
                     f"--delivery-limit {handler.attempts - 1}"
                 )
+                if await self._is_limit_overridden(session):
+                    log.warning("%s", problem)
+                else:
+                    problems.append(problem)
             if handler.attempts and not session.connection.has_job_headers:
                 problems.append(f"Job {name!r} has attempts, which need the job headers.")
         if problems:
             raise ConfigurationError("\n".join(problems))
         await self._bind(session)
 
+    async def _is_limit_overridden(self, session: Session) -> bool:
+        expected = {"x-delivery-limit": self.queue.retries_needed}
+        answer = await session.ask("triagemq.queue", self.queue.name, expected)
+        return any(difference["overridden"] for difference in answer.get("differences") or [])
+
     async def save_schedules(self, session: Session) -> None:
         if self._has_saved_schedules:
             return
         queue = self.queue
         body = {"types": list(queue.handlers), "schedules": list(queue.schedules.values())}
-        saved = await session.ask("triagemq.schedule", queue.name, {}, encoding.encode(body))
+        try:
+            saved = await session.ask("triagemq.schedule", queue.name, {}, encoding.encode(body))
+        except BadRequest as error:
+            raise ConfigurationError(str(error)) from None
         self._has_saved_schedules = True
         for warning in saved.get("warnings") or []:
             log.warning("%s", warning)

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import contextvars
+import itertools
 import os
 from collections.abc import Iterable, Iterator
 from concurrent.futures import Future
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any
 
+from . import outbox
+from .checks import check_offline
 from .durations import Duration, to_seconds
 from .errors import BulkError, Error, InvalidJob, NotSent, Refused, Unknown
 from .plan import Plan
@@ -24,7 +27,9 @@ _CHUNK_BYTES = 16 << 20
 
 
 def one(app: App, job: PreparedJob) -> Plan[JobRef[Any]]:
-    sending = _Sending(app, _checked(job))
+    if (tx := _transaction(app, job)) is not None:
+        return (yield from outbox.insert(app, tx, [[job]]))[0]
+    sending = _Sending(app, job)
     try:
         yield sending.future
         sending.future.result()
@@ -35,7 +40,18 @@ def one(app: App, job: PreparedJob) -> Plan[JobRef[Any]]:
     return JobRef(app, job.queue, job.id)
 
 
-def many(app: App, jobs: Iterable[PreparedJob]) -> Plan[list[JobRef[Any]]]:
+def many(app: App, jobs: Iterable[PreparedJob], tx: object) -> Plan[list[JobRef[Any]]]:
+    rest = iter(jobs)
+    first = list(itertools.islice(rest, 1))
+    if tx is None and first:
+        tx = _transaction(app, first[0])
+    jobs = itertools.chain(first, rest)
+    if tx is not None:
+        return (yield from outbox.insert(app, tx, _chunks(jobs)))
+    return (yield from _send_many(app, map(_without_transaction, jobs)))
+
+
+def _send_many(app: App, jobs: Iterable[PreparedJob]) -> Plan[list[JobRef[Any]]]:
     outcomes: list[JobRef[Any] | Error] = []
     chunks = _chunks(jobs)
     outage: Error | None = None
@@ -70,12 +86,20 @@ def batch(
     then: PreparedJob,
     name: str | None,
     timeout: Duration | None,
+    tx: object,
 ) -> Plan[JobRef[Any]]:
     name = f"batch-{os.urandom(16).hex()}" if name is None else name
     sealing = {} if timeout is None else {"batch_timeout": timeout}
     completion = _with_options(then, after_batch=name, **sealing)
+    members = (_with_options(member, batch=name) for member in members)
+    if tx is None:
+        tx = _transaction(app, completion)
+    if tx is not None:
+        check_offline(completion, app.queues)
+        jobs = itertools.chain(members, [completion])
+        return (yield from outbox.insert(app, tx, _chunks(jobs)))[-1]
     try:
-        yield from many(app, (_with_options(member, batch=name) for member in members))
+        yield from _send_many(app, map(_without_transaction, members))
     except BulkError as error:
         error.add_note(f"The completion job of the batch {name!r} was not sent.")
         raise
@@ -171,6 +195,16 @@ def _chunks(jobs: Iterable[PreparedJob]) -> Iterator[list[PreparedJob]]:
 def _checked(job: object) -> PreparedJob:
     if not isinstance(job, PreparedJob):
         raise InvalidJob(f"expected the result of prepare(), not a {type(job).__name__}")
+    return job
+
+
+def _transaction(app: App, job: PreparedJob) -> object:
+    return _checked(job).options.get("tx", app.default_tx)
+
+
+def _without_transaction(job: PreparedJob) -> PreparedJob:
+    if "tx" in _checked(job).options:
+        raise InvalidJob("only some of the jobs have a tx; pass tx to the call that enqueues all")
     return job
 
 

@@ -85,7 +85,8 @@ class Job:
         headers = self.headers
         if "x-batch-outcome" not in headers:
             return None
-        counts = (headers[f"x-batch-{n}"] for n in ("succeeded", "failed", "canceled", "pending"))
+        names = ("succeeded", "failed", "canceled", "pending")
+        counts = (int(headers[f"x-batch-{name}"]) for name in names)  # pika's type prints as 1L.
         return BatchOutcome(str(headers["x-batch-done"]), headers["x-batch-outcome"], *counts)
 
     @property

@@ -21,6 +21,8 @@ class EventOptions(TypedDict, total=False):
     headers: Mapping[str, str | int | bool] | None
     idempotency_key: str | None
     enqueue_timeout: Duration | None
+    tx: object
+    """A database connection, cursor or session, in whose transaction the job is inserted."""
 
 
 class Options(EventOptions, total=False):

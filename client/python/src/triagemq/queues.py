@@ -51,6 +51,11 @@ class Queue:
         self.arguments, self.records = arguments, options.get("records", True)
         self.configured = True
 
+    @property
+    def retries_needed(self) -> int:
+        """The lowest delivery limit that lets each handler have its attempts."""
+        return max(((h.attempts or 1) - 1 for h in self.handlers.values()), default=0)
+
     def add_schedule(
         self, name: str, cron: str, zone: str, job: PreparedJob, late_limit: Duration | None
     ) -> None:

@@ -2,28 +2,37 @@
 
 from __future__ import annotations
 
+import asyncio
 import math
+import time
+from concurrent.futures import Future
+from functools import partial
 from typing import TYPE_CHECKING, Generic, TypeVar, cast
 
 from . import encoding, plan
 from .durations import Duration, to_seconds
-from .errors import Error, JobFailed, Refused
-from .plan import Plan
+from .errors import Error, JobFailed, JobNotFound, Refused
+from .plan import Call, Plan
 from .sender import Status
 
 if TYPE_CHECKING:
     from .app import App
 
 R = TypeVar("R")
+T = TypeVar("T")
+
+_RELAY_POLL_SECONDS = 0.1
+_NOT_RELAYED = "its transaction may be open or rolled back, or the relay has not sent it yet"
 
 
 class JobRef(Generic[R]):
     """Names a job by its queue and ID. Each method has an async twin that starts with `a`."""
 
-    __slots__ = ("_app", "id", "queue")
+    __slots__ = ("_app", "_via_outbox", "id", "queue")
 
-    def __init__(self, app: App, queue: str, id: str) -> None:
+    def __init__(self, app: App, queue: str, id: str, *, via_outbox: bool = False) -> None:
         self._app = app
+        self._via_outbox = via_outbox
         self.queue = queue
         self.id = id
 
@@ -47,10 +56,10 @@ class JobRef(Generic[R]):
 
     def result(self, timeout: Duration | None = None) -> R:
         """Waits for what the handler returns, or raises JobFailed or TimeoutError."""
-        return self._decode(self.wait(timeout))
+        return cast(R, decode_result(self.wait(timeout)))
 
     async def aresult(self, timeout: Duration | None = None) -> R:
-        return self._decode(await self.await_end(timeout))
+        return cast(R, decode_result(await self.await_end(timeout)))
 
     def cancel(self) -> None:
         """Removes the job or stops its handler. It raises JobNotFound if the job has ended."""
@@ -61,11 +70,34 @@ class JobRef(Generic[R]):
 
     def _status(self, wait: float) -> Plan[Status]:
         app = self._app
-        return plan.result_of(app.sender.status(self._queue(), self.id, wait, app.enqueue_timeout))
+        return self._answer(app.sender.status(self._queue(), self.id, wait, app.enqueue_timeout))
 
     def _cancel(self) -> Plan[None]:
         app = self._app
-        return plan.result_of(app.sender.cancel(self._queue(), self.id, app.enqueue_timeout))
+        return self._answer(app.sender.cancel(self._queue(), self.id, app.enqueue_timeout))
+
+    def _answer(self, request: Future[T]) -> Plan[T]:
+        try:
+            return (yield from plan.result_of(request))
+        except JobNotFound as error:
+            if self._via_outbox:
+                raise JobNotFound(f"{error}; {_NOT_RELAYED}") from None
+            raise
+
+    def _status_after_relay(self, wait: float) -> Plan[Status]:
+        # Even without a timeout, the wait must end, because a job that was rolled back never comes.
+        began = time.monotonic()
+        limit = self._app.enqueue_timeout if math.isinf(wait) else wait
+        while True:
+            request = self._status(max(began + wait - time.monotonic(), 0))
+            try:
+                return (yield from request)
+            except JobNotFound:
+                if time.monotonic() - began >= limit:
+                    problem = f"job {self.id!r} has not reached its queue after {limit:g} s"
+                    raise TimeoutError(f"{problem}; {_NOT_RELAYED}") from None
+            pause = _RELAY_POLL_SECONDS
+            yield Call(partial(time.sleep, pause), partial(asyncio.sleep, pause))
 
     def _queue(self) -> str:
         if not self.queue:
@@ -74,7 +106,8 @@ class JobRef(Generic[R]):
 
     def _wait(self, timeout: Duration | None) -> Plan[Status]:
         seconds = math.inf if timeout is None else to_seconds("timeout", timeout)
-        status = yield from self._status(seconds)
+        read = self._status_after_relay if self._via_outbox else self._status
+        status = yield from read(seconds)
         if status.finished:
             return status
         if not status.records:
@@ -84,12 +117,14 @@ class JobRef(Generic[R]):
             )
         raise TimeoutError(f"job {self.id!r} is still {status.state} after {seconds:g} s")
 
-    def _decode(self, status: Status) -> R:
-        if status.state != "succeeded":
-            raise JobFailed(status)
-        if status.result_cut:
-            raise Error(f"job {self.id!r} has succeeded, but its result was longer than 16 KiB")
-        try:
-            return cast(R, encoding.decode(status.result or "null"))
-        except ValueError:
-            raise Error(f"job {self.id!r} has succeeded, but its result is not JSON") from None
+
+def decode_result(status: Status) -> object:
+    """Returns the result of a job that has ended, or raises the reason why there is none."""
+    if status.state != "succeeded":
+        raise JobFailed(status)
+    if status.result_cut:
+        raise Error(f"job {status.id!r} has succeeded, but its result was longer than 16 KiB")
+    try:
+        return encoding.decode(status.result or "null")
+    except ValueError:
+        raise Error(f"job {status.id!r} has succeeded, but its result is not JSON") from None

@@ -25,10 +25,27 @@ RETRY_BACKOFF = Backoff(0.05, 3)
 _REPLY_TO = "amq.rabbitmq.reply-to"
 _ANSWER_SECONDS = 25
 _STABLE_SECONDS = 3
+_DEFAULT_DELIVERY_LIMIT = 20
 
 
 class QueueNotFound(JobNotFound):
     """The queue does not exist."""
+
+
+class BadRequest(Refused):
+    """The question is invalid, or is about a stream."""
+
+
+class NotAuthorised(Refused):
+    """The user lacks the permission to ask the question."""
+
+
+_REFUSALS = {
+    "job_not_found": JobNotFound,
+    "queue_not_found": QueueNotFound,
+    "bad_request": BadRequest,
+    "not_authorised": NotAuthorised,
+}
 
 
 class Session:
@@ -68,8 +85,7 @@ class Session:
             return answer
         if answer["error"] in ("unavailable", "too_many_requests"):
             raise Closed(answer["reason"])
-        refusals = {"job_not_found": JobNotFound, "queue_not_found": QueueNotFound}
-        raise refusals.get(answer["error"], Refused)(answer["reason"])
+        raise _REFUSALS.get(answer["error"], Refused)(answer["reason"])
 
     async def _question_channel(self) -> Channel:
         async with self._lock:
@@ -108,6 +124,8 @@ class Session:
     async def declare(self, queue: Queue) -> None:
         """Creates a queue that the broker has reported as missing."""
         arguments = {"x-queue-type": "quorum", **queue.arguments}
+        if queue.retries_needed > _DEFAULT_DELIVERY_LIMIT:
+            arguments.setdefault("x-delivery-limit", queue.retries_needed)
         if queue.records:
             arguments["x-job-records"] = True
         try:

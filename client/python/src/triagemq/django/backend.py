@@ -1,12 +1,13 @@
 """The back end that the setting TASKS names."""
 
+import logging
 import threading
 from collections.abc import Sequence
 from typing import Any
 
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
-from django.db import DEFAULT_DB_ALIAS, transaction
+from django.db import DEFAULT_DB_ALIAS, connections
 from django.tasks import (
     DEFAULT_TASK_BACKEND_ALIAS,
     Task,
@@ -15,21 +16,27 @@ from django.tasks import (
     task_backends,
 )
 from django.tasks.backends.base import BaseTaskBackend
-from django.tasks.base import TASK_MIN_PRIORITY
-from django.tasks.exceptions import TaskResultDoesNotExist
+from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
 from django.tasks.signals import task_enqueued
 from django.utils import timezone
+from django.utils.connection import ConnectionProxy
 
 from ..app import App
-from ..errors import JobNotFound, Refused
+from ..checks import check_offline
+from ..errors import Error, JobNotFound, Refused
 from ..job import Job
+from ..outbox import DEFAULT_TABLE, Table
+from ..prepared import PreparedJob
+from ..ref import decode_result
 from ..sender import Status
 from . import conversion, discovery
 from .database import DatabaseConnections
 
+log = logging.getLogger("triagemq")
+
 _APP_OPTIONS = {"url", "token", "ssl_context", "enqueue_timeout"}
 _HANDLER_OPTIONS = {"attempts", "backoff", "timeout"}
-_OPTIONS = _APP_OPTIONS | _HANDLER_OPTIONS | {"on_commit", "imports"}
+_OPTIONS = _APP_OPTIONS | _HANDLER_OPTIONS | {"on_commit", "outbox", "imports"}
 
 # Django creates a back end for each thread. Those with the same settings share an App, and so a
 # connection, and they share the tasks that have been declared.
@@ -60,6 +67,9 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
 
     def validate_task(self, task: Task) -> None:
         super().validate_task(task)
+        # Events and other programs' jobs have the priority 0. Shifting the scale would starve them.
+        if task.priority < 0:
+            raise InvalidTask("priority must be from 0 to 100; give the other tasks a higher one")
         if task.module_path not in self._tasks:
             self._add_handler(task)  # Django validates every Task that is created.
 
@@ -88,34 +98,62 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
         run_at = task.run_after
         if run_at is not None and timezone.is_naive(run_at):  # USE_TZ is off.
             run_at = timezone.make_aware(run_at, timezone.get_default_timezone())
-        priority = int(task.priority) - TASK_MIN_PRIORITY
+        priority = int(task.priority)
         definition = self.app.remote(task.module_path, queue=task.queue_name, priority=priority)
         arguments = conversion.name_arguments(task, result.args, result.kwargs)
         job = definition.using(run_at=run_at).prepare(**arguments)
         conversion.update(result, id=job.id)
-
-        def send() -> None:
-            self.app.enqueue(job)
-            conversion.update(result, enqueued_at=timezone.now())
-            task_enqueued.send(type(self), task_result=result)
-
-        if database := self.options.get("on_commit"):
-            transaction.on_commit(send, using=DEFAULT_DB_ALIAS if database is True else database)
+        database = _database(self.options, "on_commit")
+        if database and connections[database].in_atomic_block:
+            check_offline(job, self.app.queues)
+            connections[database].on_commit(lambda: self._send_after_commit(job, result))
         else:
-            send()
+            self._send(job, result)
         return result
+
+    def _send(self, job: PreparedJob, result: TaskResult) -> None:
+        self.app.enqueue(job)
+        conversion.update(result, enqueued_at=timezone.now())
+        task_enqueued.send(type(self), task_result=result)
+
+    def _send_after_commit(self, job: PreparedJob, result: TaskResult) -> None:
+        try:
+            self._send(job, result)
+        except Error as error:  # Raising it would make Django drop all later callbacks.
+            log.exception("Cannot send task %s %s after the commit.", job.type, job.id)
+            result.errors.append(conversion.error_from_exception(error))
+            conversion.update(result, status=TaskResultStatus.FAILED)
 
     def get_result(self, result_id: str) -> TaskResult:
         status = self._find(result_id)
+        if status is None and self.app.default_tx is not None:
+            # The relay may move the task between the two lookups.
+            status = self._find_in_outbox(result_id) or self._find(result_id)
         if status and status.type not in self._tasks:
             self.discover()
         if status is None or status.type not in self._tasks:
-            raise TaskResultDoesNotExist(result_id)
+            hint = "; on_commit sends it after the commit" if self.options.get("on_commit") else ""
+            raise TaskResultDoesNotExist(f"the broker has no task {result_id!r}{hint}")
         task = self._tasks[status.type].using(queue_name=status.queue, backend=self.alias)
         result = conversion.result_from_status(task, status)
         if result.status == TaskResultStatus.SUCCESSFUL:
-            conversion.update(result, _return_value=self.app.ref(status.queue, status.id).result(0))
+            try:
+                value = decode_result(status)
+            except Error as error:
+                value = error
+            conversion.update(result, _return_value=value)
         return result
+
+    def _find_in_outbox(self, job_id: str) -> Status | None:
+        if not isinstance(self.app.outbox, Table) or not job_id.isprintable():
+            return None
+        with connections[_database(self.options, "outbox")].cursor() as cursor:
+            query = f"SELECT queue, type FROM {DEFAULT_TABLE} WHERE message_id = %s LIMIT 1"
+            cursor.execute(query, [job_id])
+            row = cursor.fetchone()
+        if row is None or row[0] not in self.queues:
+            return None
+        return Status(id=job_id, queue=row[0], type=row[1], state="ready")
 
     def _find(self, job_id: str) -> Status | None:
         if not 0 < len(job_id.encode()) <= 255:
@@ -146,8 +184,16 @@ def _check_settings(alias: str, params: dict[str, Any]) -> None:
         raise ImproperlyConfigured(f"{where}: QUEUES must list the queues that workers consume")
     if isinstance(options.get("imports"), str):
         raise ImproperlyConfigured(f"{where}: imports must be a list of modules")
-    if options.get("on_commit", False) not in (True, False, *settings.DATABASES):
-        raise ImproperlyConfigured(f"{where}: on_commit must be True or the alias of a database")
+    for name in ("on_commit", "outbox"):
+        if options.get(name, False) not in (True, False, *settings.DATABASES):
+            raise ImproperlyConfigured(f"{where}: {name} must be True or the alias of a database")
+    if options.get("on_commit") and options.get("outbox"):
+        raise ImproperlyConfigured(f"{where}: on_commit has no effect with outbox")
+
+
+def _database(options: dict[str, Any], name: str) -> str:
+    value = options.get(name)
+    return str(DEFAULT_DB_ALIAS if value is True else value or "")
 
 
 def _share(alias: str, params: dict[str, Any]) -> tuple[App, dict[str, Task]]:
@@ -158,6 +204,8 @@ def _share(alias: str, params: dict[str, Any]) -> tuple[App, dict[str, Task]]:
                 return app, declared
         app = App(**{name: options[name] for name in options.keys() & _APP_OPTIONS})
         app.use(DatabaseConnections())
+        if database := _database(options, "outbox"):
+            app.default_tx = ConnectionProxy(connections, database)  # Each thread has its own.
         declared = {}
         _shared.append((alias, params, app, declared))
         return app, declared

@@ -17,13 +17,26 @@ from django.utils import timezone
 from django.utils.json import normalize_json
 
 from .. import encoding
-from ..errors import InvalidJob, Reject, Snooze
+from ..errors import Error, InvalidJob, JobFailed, Reject, Snooze
 from ..job import Job
 from ..sender import Status
 
 # This member of a job's body has the positional arguments, if they cannot be passed by name.
 _POSITIONAL = "*"
 _UNKNOWN_WORKER = "unknown"
+
+
+class _Result(TaskResult):  # type: ignore[misc]
+    """A result whose return value can be the error that says why it is not available."""
+
+    __slots__ = ()
+
+    @property
+    def return_value(self) -> Any:
+        value = super().return_value
+        if isinstance(value, Error):
+            raise value
+        return value
 
 
 def name_arguments(task: Task, args: Sequence[Any], kwargs: dict[str, Any]) -> dict[str, Any]:
@@ -57,7 +70,7 @@ def run(task: Task, job: Job, arguments: dict[str, Any], timeout: float | None) 
         value = _as_json(_call(task, [*context, *args], arguments, timeout))
     except BaseException as error:
         is_last = isinstance(error, Reject) or (job.last_attempt and not isinstance(error, Snooze))
-        result.errors.append(_error_from_exception(error))
+        result.errors.append(error_from_exception(error))
         update(result, status=TaskResultStatus.FAILED if is_last else TaskResultStatus.READY)
         update(result, finished_at=timezone.now() if is_last else None)
         task_finished.send_robust(sender, task_result=result)
@@ -70,7 +83,7 @@ def run(task: Task, job: Job, arguments: dict[str, Any], timeout: float | None) 
 
 
 def new_result(task: Task, job_id: str, args: Sequence[Any], kwargs: dict[str, Any]) -> TaskResult:
-    return TaskResult(
+    return _Result(
         task=task,
         id=job_id,
         status=TaskResultStatus.READY,
@@ -92,6 +105,8 @@ def result_from_status(task: Task, status: Status) -> TaskResult:
     update(result, worker_ids=[_UNKNOWN_WORKER] * status.attempt)
     if status.error:
         result.errors.append(_error_from_status(status))
+    if status.finished and status.state != "succeeded" and not status.error:
+        result.errors.append(error_from_exception(JobFailed(status)))
     if status.state == "succeeded":
         update(result, status=TaskResultStatus.SUCCESSFUL)
     elif status.finished:
@@ -121,7 +136,7 @@ def _as_json(value: object) -> Any:
         raise Reject(f"the task's result cannot be encoded: {error}") from error
 
 
-def _error_from_exception(error: BaseException) -> TaskError:
+def error_from_exception(error: BaseException) -> TaskError:
     path = f"{type(error).__module__}.{type(error).__qualname__}"
     return TaskError(
         exception_class_path=path, traceback="".join(traceback.format_exception(error))

@@ -2,17 +2,22 @@
 
 import asyncio
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
 from typing import NoReturn, Self
 
 from ..app import App
 from ..attempt import Attempt, Outcome
+from ..checks import check_offline
+from ..databases import framework_call
 from ..errors import JobNotFound
+from ..plan import Call
 from ..prepared import PreparedJob
 from ..sender import Status
+from ._rollbacks import watch_django, watch_sqlalchemy
 
 _DRAIN_JOBS_MAX = 10_000
+_RESULT_BYTES_MAX = 16 << 10
 
 
 class NeedsBroker(RuntimeError):
@@ -27,23 +32,33 @@ class Recorder:
 
     It does not imitate the broker. It records every enqueue, even a duplicate, and `drain` runs
     each job once, in the order of the enqueues, whatever its delay or priority.
+
+    A job with a transaction is not inserted, and is forgotten if Django or SQLAlchemy rolls back.
+    Other libraries do not report a rollback, so their transactions need `assume_commit`.
     """
 
-    def __init__(self, app: App) -> None:
-        self.enqueued: list[PreparedJob] = []
-        """Every job and event so far, with its `type`, `args`, `queue`, `id` and `options`."""
+    def __init__(self, app: App, *, assume_commit: bool = False) -> None:
+        self._enqueued: list[PreparedJob] = []
+        self._assume_commit = assume_commit
+        self._transactions: list[tuple[Callable[[], bool], Sequence[PreparedJob]]] = []
         self._app = app
         self._waiting: deque[tuple[str, PreparedJob]] = deque()
         self._statuses: dict[tuple[str, str], Status | None] = {}
         self._keys: set[tuple[str, str, str]] = set()
 
+    @property
+    def enqueued(self) -> list[PreparedJob]:
+        """Every job and event so far, with its `type`, `args`, `queue`, `id` and `options`."""
+        self._forget_rolled_back()
+        return self._enqueued
+
     def __enter__(self) -> Self:
-        self._previous = self._app.sender
-        self._app.sender = self
+        self._previous = self._app.sender, self._app.outbox
+        self._app.sender = self._app.outbox = self
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._app.sender = self._previous
+        self._app.sender, self._app.outbox = self._previous
 
     def drain(self) -> None:
         """Runs the waiting jobs that have a handler in the App, and the jobs that they enqueue.
@@ -63,6 +78,7 @@ class Recorder:
 
     def _attempts(self) -> Iterator[Attempt]:
         count, limit = 0, len(self._waiting) + _DRAIN_JOBS_MAX
+        self._forget_rolled_back()
         while self._waiting:
             count += 1
             if count > limit:
@@ -71,9 +87,23 @@ class Recorder:
             attempt = Attempt(self._app, queue, job.type, job.id, job.body, job.headers)
             if attempt.handler:
                 self._check_runnable(queue, job)
+                earlier = len(self._transactions)
                 yield attempt
+                self._forget_rolled_back(earlier)
         # A unique key or a debounce ID is free again once its job has ended.
         self._keys = {key for key in self._keys if key[1] == "idempotency_key"}
+
+    def _forget_rolled_back(self, start: int = 0) -> None:
+        watched = self._transactions[start:]
+        undone = {id(job) for is_undone, jobs in watched if is_undone() for job in jobs}
+        if not undone:
+            return
+        self._enqueued[:] = [job for job in self._enqueued if id(job) not in undone]
+        self._transactions = [each for each in self._transactions if id(each[1][0]) not in undone]
+        for queue, job in self._waiting:
+            if id(job) in undone:
+                self._statuses.pop((queue, job.id), None)
+        self._waiting = deque(each for each in self._waiting if id(each[1]) not in undone)
 
     def _check_runnable(self, queue: str, job: PreparedJob) -> None:
         if "after_batch" in job.options:
@@ -96,12 +126,33 @@ class Recorder:
             finished=True,
             attempt=1,
             result=report,
+            result_cut=len(outcome.report) > _RESULT_BYTES_MAX,
         )
 
-    # The remaining methods implement Sender.
+    # The remaining methods implement Outbox and Sender.
+
+    def insert(self, tx: object, jobs: Sequence[PreparedJob]) -> Call:
+        def record(is_undone: Callable[[], bool] = lambda: False) -> None:
+            self._transactions.append((is_undone, jobs))
+            for job in jobs:
+                self.send(job, 0)
+
+        async def arecord() -> None:
+            record()
+
+        call = framework_call(
+            tx, lambda c: record(watch_django(c)), lambda c: record(watch_sqlalchemy(c))
+        )
+        if call is None and not self._assume_commit:
+            raise RuntimeError(
+                f"a Recorder cannot see whether a {type(tx).__name__} commits; to record its jobs "
+                "in any case, use Recorder(app, assume_commit=True)"
+            )
+        return call or Call(record, arecord)
 
     def send(self, job: PreparedJob, timeout: float) -> Future[None]:
-        self.enqueued.append(job)
+        check_offline(job, self._app.queues)
+        self._enqueued.append(job)
         subscribers = [name for name, queue in self._app.queues.items() if job.type in queue.events]
         for queue in subscribers if job.is_event else [job.queue]:
             self._waiting.append((queue, job))
@@ -111,6 +162,7 @@ class Recorder:
         return future
 
     def status(self, queue: str, job_id: str, wait: float, timeout: float) -> Future[Status]:
+        self._forget_rolled_back()
         if (queue, job_id) not in self._statuses:
             raise JobNotFound(f"the recorder has no job {job_id!r} in queue {queue!r}")
         status = self._statuses[queue, job_id]

@@ -13,7 +13,6 @@ import {
 } from './definition.js'
 import { defaultLogger, type Logger, loggerRule } from './logger.js'
 import { check, checkOptions, millis, ofType, type Rules, shortText } from './options.js'
-import { type QueueOptions, type QueueSettings, settingsOf } from './queue.js'
 import { AmqpSender } from './sender.js'
 import { type ConnectionOptions, checkConnectionOptions, connectionRules } from './settings.js'
 import { Superseded } from './superseded.js'
@@ -62,7 +61,6 @@ const scheduleRules: Rules<ScheduleOptions> = {
 export class App extends Client {
   /** The handlers, by queue and then by name. */
   readonly handlers = new Map<string, Map<string, Registration>>()
-  readonly queues = new Map<string, QueueSettings>()
   readonly schedules = new Map<string, Schedule>()
   /** The workers that are running. */
   readonly workers = new Set<Worker>()
@@ -89,14 +87,6 @@ export class App extends Client {
 
   set connection(options: ConnectionOptions) {
     this.#connection = options
-  }
-
-  /** Gives a queue its settings. A queue that needs none does not have to be mentioned. */
-  queue(name: string, options: QueueOptions): this {
-    check(name, shortText, 'The name of a queue')
-    if (this.queues.has(name)) throw new TypeError(`Queue ${name} already has settings.`)
-    this.queues.set(name, settingsOf(name, options))
-    return this
   }
 
   /** Sets the function that runs a job. What it returns is the job's result. */

@@ -12,6 +12,7 @@ import {
 } from './definition.js'
 import { NotSent } from './errors.js'
 import { check, checkOptions, ofType, shortText } from './options.js'
+import { type QueueOptions, type QueueSettings, settingsOf } from './queue.js'
 import { JobRef, type JobStatus } from './ref.js'
 
 /** Carries a client's requests to the broker. All durations are in milliseconds. */
@@ -59,7 +60,16 @@ export class Client {
     public sender: Sender,
     /** How many milliseconds an enqueue waits for its confirm. */
     public enqueueTimeout = DEFAULT_ENQUEUE_TIMEOUT,
+    readonly queues = new Map<string, QueueSettings>(),
   ) {}
+
+  /** Gives a queue its settings. A queue that needs none does not have to be mentioned. */
+  queue(name: string, options: QueueOptions): this {
+    check(name, shortText, 'The name of a queue')
+    if (this.queues.has(name)) throw new TypeError(`Queue ${name} already has settings.`)
+    this.queues.set(name, settingsOf(name, options))
+    return this
+  }
 
   use(middleware: Middleware): this {
     const hooks = { enqueue: middleware?.enqueue, attempt: middleware?.attempt }

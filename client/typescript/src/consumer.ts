@@ -145,7 +145,7 @@ export class Consumer {
     for (const plan of plans) {
       const facts = await connection.inspect(plan.name, plan.settings)
       if (this.#checked.has(plan.name)) continue
-      checkQueue(plan, facts, this.logger)
+      await checkQueue(connection, plan, facts, this.logger)
       unchecked.push({ plan, facts })
     }
     for (const { name: queue, handlers } of plans) {

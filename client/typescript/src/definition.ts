@@ -28,7 +28,7 @@ export interface EnqueueOptions {
   /** The job's ID. The default is the idempotency key, or else a random ID. */
   id?: string
   priority?: number
-  /** The job is dropped if it has not started after this time. */
+  /** The job is dropped if it has not started this long after the enqueue. */
   expiry?: number
   runIn?: number
   runAt?: Date
@@ -219,6 +219,10 @@ function checkCombinations(options: EnqueueOptions): void {
     if (options[option] !== undefined && options[other] !== undefined) {
       throw new TypeError(`The options ${option} and ${other} cannot be combined.`)
     }
+  }
+  const { expiry, runIn = 0, runAt, debounceFor = 0 } = options
+  if (expiry && expiry <= Math.max(runIn, debounceFor, runAt ? runAt.getTime() - Date.now() : 0)) {
+    throw new TypeError('The job would expire before it is due, because expiry counts from now.')
   }
 }
 

@@ -1,5 +1,23 @@
 import type { QueueFacts } from './connection.js'
 import type { PreparedJob } from './definition.js'
+import { NotSent } from './errors.js'
+import { exceedsBytes } from './json.js'
+import type { QueueSettings } from './queue.js'
+
+const MAX_BODY_BYTES = 16 << 20
+
+/** Describes a queue that has been created with some settings. */
+export function factsOf({ arguments: given }: QueueSettings): QueueFacts {
+  const key_header = 'x-key-from' in given ? 'x-job-key' : ''
+  return { key_header, priority_max: 255, delivery_limit: -1, ordered: 'x-key-ordered' in given }
+}
+
+/** Throws NotSent for what the broker would refuse, as far as that is known without asking it. */
+export function checkOffline(job: PreparedJob, settings: QueueSettings | undefined): void {
+  let problem = settings && findIneffectiveOption(job, factsOf(settings))
+  if (exceedsBytes(job.body, MAX_BODY_BYTES)) problem = 'The arguments are larger than 16 MiB.'
+  if (problem) throw new NotSent(`Cannot send ${job.name}: ${problem}`, { code: 'invalid' })
+}
 
 /** Reports whether a job has an option whose effect depends on the settings of its queue. */
 export function dependsOnQueue(job: PreparedJob): boolean {

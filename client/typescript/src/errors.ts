@@ -31,7 +31,12 @@ export class TriageMQError extends Error {
 
 /** The broker has refused the request or the login. The job is not stored. */
 export class Refused extends TriageMQError {
-  declare readonly name: 'Refused'
+  declare readonly name: 'Refused' | 'JobNotFound'
+}
+
+/** The broker does not know the job, or its queue. */
+export class JobNotFound extends Refused {
+  declare readonly name: 'JobNotFound'
 }
 
 /** The job is invalid, or the timeout came before it was sent. The job is not stored. */
@@ -131,4 +136,5 @@ export function messageOf(error: unknown): string {
 
 const failures = { TriageMQError, Refused, NotSent, Unknown, BulkError, JobFailed, TimedOut }
 const signals = { Canceled, Interrupted, Reject, RetryAfter, Snooze }
-for (const [name, type] of Object.entries({ ...failures, ...signals })) register(type, name)
+const types = { ...failures, ...signals, JobNotFound }
+for (const [name, type] of Object.entries(types)) register(type, name)

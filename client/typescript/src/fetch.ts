@@ -5,8 +5,8 @@ import { type Batch, type BatchOptions, Client } from './client.js'
 import type { PreparedJob } from './definition.js'
 import { type FetchConnection, HttpNodes } from './fetch-nodes.js'
 import { BulkHttpSender, HttpSender } from './fetch-sender.js'
-import { check, checkOptions, millis, type Rules, shortText } from './options.js'
-import { type QueueOptions, type QueueSettings, settingsOf } from './queue.js'
+import { checkOptions, millis, type Rules } from './options.js'
+import type { QueueSettings } from './queue.js'
 import { connectionRules } from './settings.js'
 
 export type { Batch, BatchOptions, Middleware } from './client.js'
@@ -20,6 +20,7 @@ export {
 export {
   BulkError,
   JobFailed,
+  JobNotFound,
   NotSent,
   Refused,
   TimedOut,
@@ -43,7 +44,6 @@ const rules: Rules<FetchAppOptions> = {
 /** Enqueues jobs and reads their status over HTTP. It holds no connection, so it needs no close. */
 export class FetchApp extends Client {
   readonly #nodes: HttpNodes
-  readonly #queues: Map<string, QueueSettings>
   readonly #sender: HttpSender
 
   constructor(options: FetchAppOptions | string | readonly string[] = {}) {
@@ -53,18 +53,9 @@ export class FetchApp extends Client {
     const nodes = new HttpNodes(given)
     const queues = new Map<string, QueueSettings>()
     const sender = new HttpSender(nodes, queues)
-    super(sender, given.enqueueTimeout)
+    super(sender, given.enqueueTimeout, queues)
     this.#nodes = nodes
-    this.#queues = queues
     this.#sender = sender
-  }
-
-  /** Sets the options with which a queue is created if it is missing. */
-  queue(name: string, options: QueueOptions): this {
-    check(name, shortText, 'The name of a queue')
-    if (this.#queues.has(name)) throw new TypeError(`Queue ${name} already has settings.`)
-    this.#queues.set(name, settingsOf(name, options))
-    return this
   }
 
   override enqueueMany<One extends PreparedJob>(jobs: Jobs<One>) {
@@ -83,8 +74,8 @@ export class FetchApp extends Client {
   // request when that request ends, which would strand the jobs of any other caller.
   #bulkClient(): Client {
     const isReplaced = this.sender !== this.#sender // A test's recorder does this.
-    const sender = isReplaced ? this.sender : new BulkHttpSender(this.#nodes, this.#queues)
-    const client = new Client(sender, this.enqueueTimeout)
+    const sender = isReplaced ? this.sender : new BulkHttpSender(this.#nodes, this.queues)
+    const client = new Client(sender, this.enqueueTimeout, this.queues)
     client.middleware.push(...this.middleware)
     return client
   }

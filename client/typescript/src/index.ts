@@ -20,6 +20,7 @@ export {
   Canceled,
   Interrupted,
   JobFailed,
+  JobNotFound,
   NotSent,
   Refused,
   Reject,

@@ -61,3 +61,8 @@ export function decodeObject(text: string): Record<string, unknown> | undefined 
 export function byteLength(text: string): number {
   return new TextEncoder().encode(text).length
 }
+
+/** Reports whether a text is longer than a limit in UTF-8. It does not encode a short text. */
+export function exceedsBytes(text: string, limit: number): boolean {
+  return text.length * 3 > limit && byteLength(text) > limit
+}

@@ -1,5 +1,5 @@
 import { MAX_DELAY } from './errors.js'
-import { byteLength, isPlainObject } from './json.js'
+import { exceedsBytes, isPlainObject } from './json.js'
 
 /** A rule describes the valid values of an option. */
 export interface Rule {
@@ -48,7 +48,5 @@ export function ofType(type: 'boolean' | 'function' | 'string'): Rule {
 
 export const shortText: Rule = {
   expected: 'a string of 1 to 255 bytes',
-  // A UTF-16 code unit takes at most three bytes, so most texts need no encoding.
-  accepts: (value) =>
-    typeof value === 'string' && value !== '' && (value.length <= 85 || byteLength(value) <= 255),
+  accepts: (value) => typeof value === 'string' && value !== '' && !exceedsBytes(value, 255),
 }

@@ -1,7 +1,7 @@
 import type { App, Schedule } from './app.js'
 import type { Connection, QueueFacts } from './connection.js'
 import { findIneffectiveOption, withKeyHeader } from './effect.js'
-import { TriageMQError } from './errors.js'
+import { Refused, TriageMQError } from './errors.js'
 import type { Logger } from './logger.js'
 import { DEFAULT_SETTINGS, type QueueSettings } from './queue.js'
 
@@ -30,7 +30,7 @@ export function planQueues(app: App, names: readonly string[] = [...app.handlers
     if (!handlers) throw misconfigured(`The app has no handler in queue ${queue}.`)
     return {
       name: queue,
-      settings: app.queues.get(queue) ?? DEFAULT_SETTINGS,
+      settings: settingsIn(app, queue),
       handlers: [...handlers].map(([name, { isEvent, options }]) => {
         return { name, isEvent, attempts: options.attempts }
       }),
@@ -39,8 +39,22 @@ export function planQueues(app: App, names: readonly string[] = [...app.handlers
   })
 }
 
+/** Returns the settings with which an app creates a queue. */
+export function settingsIn(app: App, queue: string): QueueSettings {
+  let retries = 0
+  for (const { options } of app.handlers.get(queue)?.values() ?? []) {
+    retries = Math.max(retries, (options.attempts ?? 1) - 1)
+  }
+  return { ...(app.queues.get(queue) ?? DEFAULT_SETTINGS), retries }
+}
+
 /** Throws unless a queue has the settings that the app relies on. */
-export function checkQueue(plan: QueuePlan, facts: QueueFacts, logger: Logger): void {
+export async function checkQueue(
+  connection: Connection,
+  plan: QueuePlan,
+  facts: QueueFacts,
+  logger: Logger,
+): Promise<void> {
   const problems: string[] = []
   for (const { text, overridden } of facts.differences ?? []) {
     if (overridden) logger.warn('a queue setting is overridden', { queue: plan.name, detail: text })
@@ -49,10 +63,13 @@ export function checkQueue(plan: QueuePlan, facts: QueueFacts, logger: Logger): 
   const allowed = facts.delivery_limit < 0 ? Number.POSITIVE_INFINITY : facts.delivery_limit + 1
   for (const { name, attempts = 0 } of plan.handlers) {
     if (attempts <= allowed) continue
-    problems.push(
+    const detail =
       `Job ${name} has ${attempts} attempts, but queue ${plan.name} allows only ${allowed}. Run: ` +
-        `triagemq queue set ${plan.name} --delivery-limit ${attempts - 1}`,
-    )
+      `triagemq queue set ${plan.name} --delivery-limit ${attempts - 1}`
+    const needed = { 'x-delivery-limit': attempts - 1 }
+    const { differences } = await connection.ask<QueueFacts>('triagemq.queue', plan.name, needed)
+    if (!differences?.[0]?.overridden) problems.push(detail)
+    else logger.warn('a queue setting is overridden', { queue: plan.name, detail })
   }
   for (const { name, job } of plan.schedules) {
     const problem = findIneffectiveOption(job, facts)
@@ -75,7 +92,11 @@ export async function saveSchedules(
   })
   const body = JSON.stringify({ types: plan.handlers.map(({ name }) => name), schedules })
   type Answer = { warnings?: string[] | null }
-  const { warnings } = await connection.ask<Answer>('triagemq.schedule', plan.name, {}, body)
+  const answer = connection.ask<Answer>('triagemq.schedule', plan.name, {}, body)
+  const { warnings } = await answer.catch((error) => {
+    const isInvalid = error instanceof Refused && error.code === 'bad_request'
+    throw isInvalid ? misconfigured(error.message) : error
+  })
   for (const detail of warnings ?? []) {
     logger.warn('a schedule needs attention', { queue: plan.name, detail })
   }

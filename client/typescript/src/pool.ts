@@ -195,21 +195,26 @@ function settlementOf(outcome: Outcome): Settlement {
   if (outcome.kind === 'rejected') return { action: 'reject', report }
   const headers: Settlement['headers'] = { 'x-retry-after': Math.ceil(outcome.delay) }
   if (outcome.kind === 'snoozed') headers['x-job-snoozed'] = true
-  else if (outcome.exact) headers['x-job-retry-exact'] = true
+  if (outcome.kind === 'snoozed' || outcome.exact) headers['x-job-retry-exact'] = true
   return { action: 'requeue', report, headers }
 }
 
 function logOutcome(logger: Logger, job: Attempt, outcome: Outcome, millis: number): void {
-  if (outcome.kind === 'succeeded' && !logger.debug) return
+  const { timeout = Number.POSITIVE_INFINITY } = job.options
+  const isLate = outcome.kind === 'succeeded' && millis > timeout
+  if (outcome.kind === 'succeeded' && !isLate && !logger.debug) return
   const { name, id, queue, attempt } = job
   const fields = { job: name, id, queue, attempt, millis: Math.round(millis) }
-  if (outcome.kind === 'succeeded') logger.debug?.('job succeeded', fields)
+  if (isLate) logger.warn('job succeeded after its timeout', { ...fields, timeout })
+  else if (outcome.kind === 'succeeded') logger.debug?.('job succeeded', fields)
   else if (outcome.kind === 'canceled') logger.info('job canceled', fields)
   else if (outcome.kind === 'snoozed') {
     // Only a job of an unknown type is snoozed with a report.
     if (outcome.report) logger.warn('job has no handler', { ...fields, delay: outcome.delay })
     else logger.debug?.('job snoozed', { ...fields, delay: outcome.delay })
   } else if (outcome.kind === 'failed' && !job.lastAttempt) {
-    logger.warn('job failed', { ...fields, delay: outcome.delay, error: outcome.error })
+    // The queue's own retry delay may be longer than the default back-off.
+    const delay = { [outcome.exact ? 'delay' : 'delayAtLeast']: outcome.delay }
+    logger.warn('job failed', { ...fields, ...delay, error: outcome.error })
   } else logger.error('job is a dead letter', { ...fields, error: outcome.error })
 }

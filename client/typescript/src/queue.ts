@@ -15,7 +15,10 @@ export interface QueueOptions {
   concurrency?: number
   /** The most jobs that start in a period, across all workers. */
   rate?: string
-  /** The number of retries before a job becomes a dead letter, or -1. The default is 20. */
+  /**
+   * The number of retries before a job becomes a dead letter, or -1. The default is 20, or more
+   * if a handler has more attempts.
+   */
   deliveryLimit?: number
   /** An enqueue is refused while the queue has this many ready jobs. */
   maxLength?: number
@@ -27,14 +30,20 @@ export interface QueueOptions {
 export interface QueueSettings {
   arguments: JobHeaders
   records: boolean
+  /** The retries that the queue's handlers need. An existing queue may allow more. */
+  retries?: number
 }
+
+const DEFAULT_DELIVERY_LIMIT = 20
 
 export const DEFAULT_SETTINGS: QueueSettings = { arguments: {}, records: true }
 
 /** Returns all the arguments with which a missing queue is declared. */
 export function queueArguments(settings: QueueSettings): JobHeaders {
   const all: JobHeaders = { 'x-queue-type': 'quorum', ...settings.arguments }
-  if (settings.records) all['x-job-records'] = true
+  const { records, retries = 0 } = settings
+  if (records) all['x-job-records'] = true
+  if (retries > DEFAULT_DELIVERY_LIMIT) all['x-delivery-limit'] ??= retries
   return all
 }
 

@@ -1,5 +1,5 @@
 import type { Client } from './client.js'
-import { JobFailed, Refused, TimedOut, TriageMQError } from './errors.js'
+import { JobFailed, JobNotFound, Refused, TimedOut, TriageMQError } from './errors.js'
 import { checkOptions, millis } from './options.js'
 
 /** What the broker knows about a job. */
@@ -47,6 +47,7 @@ export interface WaitOptions {
 
 /** One question waits at most this long, because the broker keeps it after its caller has left. */
 const QUESTION_WAIT = 20_000
+const NOT_FOUND = new Set<unknown>(['job_not_found', 'queue_not_found'])
 
 /** Refers to a job by its queue and ID. */
 export class JobRef<Result = unknown> {
@@ -60,19 +61,19 @@ export class JobRef<Result = unknown> {
     this.#client = client
   }
 
-  /** Returns the job's current status. It throws Refused if the broker does not know the job. */
+  /** Returns the job's current status, or throws JobNotFound. */
   async status(options: WaitOptions = {}): Promise<JobStatus> {
     const timeout = timeoutOf(options, 'status()') ?? this.#client.enqueueTimeout
-    return this.#client.sender.status(this.queue, this.id, 0, timeout)
+    return this.#ask(0, timeout)
   }
 
   /** Waits until the job has ended in any way, and returns its status. */
   async wait(options: WaitOptions = {}): Promise<JobStatus> {
-    const { sender, enqueueTimeout } = this.#client
+    const { enqueueTimeout } = this.#client
     const timeout = timeoutOf(options, 'a wait') ?? Number.POSITIVE_INFINITY
     const deadline = performance.now() + timeout
     // The first question does not wait, so that a queue without records is reported at once.
-    let status = await sender.status(this.queue, this.id, 0, Math.min(timeout, enqueueTimeout))
+    let status = await this.#ask(0, Math.min(timeout, enqueueTimeout))
     while (!status.finished) {
       if (!status.records) {
         const advice = 'Turn them on with "triagemq job keep".'
@@ -85,7 +86,7 @@ export class JobRef<Result = unknown> {
         const message = `Job ${this.id} is still ${status.state} after ${timeout} ms.`
         throw new TimedOut(message, { code: 'timeout' })
       }
-      status = await sender.status(this.queue, this.id, Math.min(left, QUESTION_WAIT), left + 1000)
+      status = await this.#ask(Math.min(left, QUESTION_WAIT), left + 1000)
     }
     return status
   }
@@ -110,6 +111,15 @@ export class JobRef<Result = unknown> {
   async cancel(options: WaitOptions = {}): Promise<void> {
     const timeout = timeoutOf(options, 'cancel()') ?? this.#client.enqueueTimeout
     return this.#client.sender.cancel(this.queue, this.id, timeout)
+  }
+
+  async #ask(wait: number, timeout: number): Promise<JobStatus> {
+    try {
+      return await this.#client.sender.status(this.queue, this.id, wait, timeout)
+    } catch (error) {
+      if (!(error instanceof Refused) || !NOT_FOUND.has(error.code)) throw error
+      throw new JobNotFound(error.message, { code: error.code })
+    }
   }
 }
 

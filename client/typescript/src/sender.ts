@@ -5,12 +5,12 @@ import type { Sender } from './client.js'
 import { Cluster } from './cluster.js'
 import { type Connection, isMissingQueue, type QueueFacts } from './connection.js'
 import type { PreparedJob } from './definition.js'
-import { dependsOnQueue, findIneffectiveOption, withKeyHeader } from './effect.js'
+import { dependsOnQueue, factsOf, findIneffectiveOption, withKeyHeader } from './effect.js'
 import { messageOf, NotSent, Refused, TimedOut, TriageMQError, Unknown } from './errors.js'
 import { Latch } from './latch.js'
 import { Link } from './link.js'
+import { settingsIn } from './plan.js'
 import { Publisher } from './publisher.js'
-import { DEFAULT_SETTINGS } from './queue.js'
 import { type JobStatus, statusFrom } from './ref.js'
 import { afterAwake } from './timer.js'
 
@@ -73,6 +73,8 @@ class Session {
   readonly #asking: Link
   readonly #publisher: Publisher
   readonly #cache = new Map<string, { answer: Promise<unknown>; expires: number }>()
+  /** The queues about which the broker has been asked. Their plain jobs need no question. */
+  readonly #known = new Set<string>()
   readonly #idle = new Latch()
   #sending = 0
 
@@ -87,7 +89,7 @@ class Session {
   async send(job: PreparedJob, timeout: number): Promise<void> {
     this.#sending++
     try {
-      if (job.queue !== undefined && !dependsOnQueue(job)) {
+      if (job.queue !== undefined && this.#known.has(job.queue) && !dependsOnQueue(job)) {
         return await this.#publisher.publish(job, timeout)
       }
       let left = timeout
@@ -145,8 +147,15 @@ class Session {
     }
     const key = `queue ${queue}`
     const inspect = () => this.#cached(key, timeout, (connection) => this.#inspect(connection, job))
+    // Both connections are opened at the same time. The publisher reports its own failures.
+    if (!this.#known.has(queue)) this.#publishing.get().catch(() => {})
     const remembered = inspect()
-    let facts = await remembered
+    let facts = await remembered.catch((error) => {
+      // A user who may not ask or create the queue can still have the right to enqueue.
+      if (dependsOnQueue(job) || error.code !== 'not_authorised') throw error
+    })
+    this.#markKnown(queue)
+    if (!facts) return job
     if (findIneffectiveOption(job, facts)) {
       // An operator may have changed the queue. Concurrent calls share one new question.
       if (this.#cache.get(key)?.answer === remembered) this.#cache.delete(key)
@@ -161,13 +170,24 @@ class Session {
     const queue = job.queue as string
     const settings = this.#settingsOf(queue)
     if (job.key === undefined || 'x-key-from' in settings.arguments) {
-      return connection.inspect(queue, settings)
+      const facts = await connection.inspect(queue, settings)
+      for (const { text: detail } of this.#known.has(queue) ? [] : (facts.differences ?? [])) {
+        this.#app.logger.warn('a queue differs from its settings', { queue, detail })
+      }
+      return facts
     }
     // The job would be refused in the queue that this app would create, so it creates none.
     return connection.ask<QueueFacts>('triagemq.queue', queue).catch((error) => {
       if (!isMissingQueue(error)) throw error
-      return { key_header: '', priority_max: 255, delivery_limit: -1, ordered: false }
+      return factsOf(settings)
     })
+  }
+
+  /** This takes effect later, so that no job overtakes those that have waited for the answer. */
+  #markKnown(queue: string): void {
+    if (this.#known.has(queue)) return
+    if (this.#known.size >= CACHE_ENTRIES_MAX) this.#known.clear()
+    setImmediate(() => this.#known.add(queue))
   }
 
   async #subscribe(event: string, timeout: number): Promise<void> {
@@ -195,6 +215,6 @@ class Session {
   }
 
   #settingsOf(queue: string) {
-    return this.#app.queues.get(queue) ?? DEFAULT_SETTINGS
+    return settingsIn(this.#app, queue)
   }
 }

@@ -3,6 +3,9 @@
 import { Attempt, type AttemptHost, type Registry } from './attempt.js'
 import type { Client, Sender } from './client.js'
 import type { PreparedJob } from './definition.js'
+import { checkOffline } from './effect.js'
+import { exceedsBytes } from './json.js'
+import { DEFAULT_SETTINGS } from './queue.js'
 import type { JobStatus } from './ref.js'
 
 /** A test has asked a Recorder for something that only a real node can do. */
@@ -21,6 +24,7 @@ export interface RecordedJob extends PreparedJob {
 }
 
 const MAX_FOLLOW_UP_JOBS = 10_000
+const MAX_RESULT_BYTES = 16 << 10
 const KEY_OPTIONS = {
   idempotencyKey: 'x-job-idempotency-key',
   uniqueKey: 'x-job-unique-key',
@@ -78,6 +82,7 @@ export class Recorder implements Disposable {
   }
 
   #record(job: PreparedJob): void {
+    checkOffline(job, this.#app.queues.get(job.queue ?? '') ?? DEFAULT_SETTINGS)
     this.enqueued.push({ ...job, args: JSON.parse(job.body) })
     if (job.queue !== undefined) {
       this.#waiting.push(job)
@@ -102,6 +107,7 @@ export class Recorder implements Disposable {
       finished: true,
       attempt: 1,
       records: true,
+      resultCut: exceedsBytes(outcome.report ?? '', MAX_RESULT_BYTES),
     }
     this.#succeeded.set(JSON.stringify([queue, id]), { ...status, result: outcome.report })
   }

@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import amqp from 'amqplib'
 import { build } from 'esbuild'
-import { defineEvent, defineJob, Reject, RetryAfter, Snooze } from 'triagemq'
+import { defineEvent, defineJob, Refused, Reject, RetryAfter, Snooze } from 'triagemq'
 import { startNode } from 'triagemq/testing'
 import { aborted, deferred, long, managementOf, openProxy, openScene, until } from './core/scene.js'
 
@@ -141,6 +141,41 @@ describe('enqueueing', { concurrency: 3 }, () => {
     await assert.rejects(ref.result(), { name: 'JobFailed', message: /canceled/ })
   })
 
+  test('the first enqueue refuses a stream, and reports other settings once', async (t) => {
+    const { app, queue, log } = openScene(t)
+    const stream = defineJob('job', { queue: `${queue}.stream` })
+    const type = { 'x-queue-type': 'stream' }
+    await api('PUT', `queues/%2F/${stream.queue}`, { durable: true, arguments: type })
+    await assert.rejects(app.enqueue(stream), { name: 'Refused', message: /is a stream/ })
+
+    await api('PUT', `queues/%2F/${queue}`, { durable: true })
+    const job = defineJob('job', { queue })
+    await app.queue(queue, { rate: '1/s' }).enqueueMany([job.prepare(), job.prepare()])
+    assert.equal(log.filter(({ detail }) => /--rate/.test(detail)).length, 1)
+    const missing = await failureOf(app.ref(job, 'none').result())
+    assert.deepEqual([missing.name, missing instanceof Refused], ['JobNotFound', true])
+  })
+
+  test('a plain enqueue needs no permission on its queue', async (t) => {
+    const url = node.url.replace('guest:guest', 'narrow:narrow-password')
+    const { app, queue } = openScene(t, { url })
+    await api('PUT', `queues/%2F/${queue}`, { durable: true })
+    await api('PUT', 'users/narrow', { password: 'narrow-password', tags: '' })
+    await api('PUT', 'permissions/%2F/narrow', { configure: '', write: '^amq.default$', read: '' })
+    await app.enqueue(defineJob('job', { queue }))
+  })
+
+  test('a job that would expire before it is due is not sent', async (t) => {
+    const { app, queue } = openScene(t)
+    const job = defineJob('job', { queue })
+    const runAt = new Date(Date.now() + 86_400_000)
+    for (const delay of [{ runIn: 1000 }, { runAt }, { debounceId: 'a', debounceFor: 1000 }]) {
+      const enqueue = app.enqueue(job, {}, { expiry: 1000, ...delay })
+      await assert.rejects(enqueue, { name: 'NotSent', message: /expire before it is due/ })
+    }
+    job.prepare({}, { expiry: 1001, runIn: 1000 })
+  })
+
   test('an option that its queue would ignore is an error', async (t) => {
     const { app, queue } = openScene(t)
     const job = defineJob('job', { queue })
@@ -233,11 +268,25 @@ describe('workers', { concurrency: 3 }, () => {
   })
 
   test('a success after the timeout counts', async (t) => {
-    const { app, queue, work } = openScene(t)
+    const { app, queue, work, log } = openScene(t)
     const job = defineJob('job', { queue, timeout: 1, attempts: 1 })
     app.handle(job, async (_, running) => (await aborted(running)).name)
     await work({ shutdownTimeout: 60_000 })
     assert.equal(await (await app.enqueue(job)).result(), 'TimedOut')
+    assert.equal(log.find(({ message }) => /after its timeout/.test(message)).timeout, 1)
+  })
+
+  test('a snooze has its own delay, but the default back-off is a minimum', async (t) => {
+    const { app, queue, work, log } = openScene(t)
+    const hour = { 'x-delayed-retry-type': 'all', 'x-delayed-retry-min': 3_600_000 }
+    await api('PUT', `queues/%2F/${queue}`, { durable: true, arguments: hour })
+    const job = defineJob('job', { queue })
+    let calls = 0
+    app.handle(job, () => Promise.reject(++calls === 1 ? new Snooze(1) : new Error('no')))
+    await work()
+    await app.enqueue(job)
+    const failure = await until(() => log.find(({ message }) => message === 'job failed'))
+    assert.deepEqual([failure.delay, typeof failure.delayAtLeast], [undefined, 'number'])
   })
 
   test('a handler that ignores its timeout fails its job and stops the worker', async (t) => {
@@ -348,6 +397,18 @@ describe('workers', { concurrency: 3 }, () => {
     assert.equal((await ref.status()).attempt, 0)
   })
 
+  test("a new queue allows a job's attempts, and an override is only a warning", async (t) => {
+    const { app, queue, work, log } = openScene(t)
+    app.handle(defineJob('job', { queue, attempts: 50 }), () => {})
+    await (await work()).stop()
+    const overrides = () => log.filter(({ message }) => /overridden/.test(message))
+    assert.deepEqual(overrides(), [])
+    const set = ['queue', 'set', queue, '--delivery-limit', '1']
+    await promisify(execFile)(process.env.TRIAGEMQ_BINARY ?? 'triagemq', set)
+    assert.equal((await work()).health.state, 'running')
+    assert.match(overrides()[0].detail, /allows only 2/)
+  })
+
   test('a batch runs its completion job with the outcome', async (t) => {
     const { app, queue, work } = openScene(t)
     const member = defineJob('member', { queue, attempts: 1 })
@@ -392,7 +453,7 @@ describe('workers', { concurrency: 3 }, () => {
     next.app.handle(job, () => {})
     await next.work()
     assert.equal(await api('GET', path), undefined)
-    await assert.rejects(next.app.schedule('often', job).run(), { name: 'Refused' })
+    await assert.rejects(next.app.schedule('often', job).run(), { code: 'configuration' })
   })
 
   test('a worker runs jobs while it cannot save its schedules', async (t) => {
@@ -406,7 +467,7 @@ describe('workers', { concurrency: 3 }, () => {
     assert.equal(await (await openScene(t).app.enqueue(job)).result(), 'ran')
     assert.ok(log.some(({ message }) => /cannot save the schedules/.test(message)))
     proxy.filter = (data) => data
-    await assert.rejects(finished, { name: 'Refused' })
+    await assert.rejects(finished, { code: 'configuration' })
   })
 
   test('middleware wraps enqueues and attempts in order', async (t) => {

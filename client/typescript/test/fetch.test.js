@@ -79,7 +79,7 @@ test('a job creates its queue, and its status and result can be read', async () 
   const { completion } = await app.enqueueBatch(prepareMany(job, 3), summary.prepare())
   assert.equal(await completion.result(), 3)
   await running.stop()
-  await assert.rejects(app.ref(job, 'other').status(), { name: 'Refused', code: 'job_not_found' })
+  await assert.rejects(app.ref(job, 'other').status(), { name: 'JobNotFound' })
 })
 
 test('options take effect or are refused', async () => {

@@ -60,6 +60,17 @@ test('a recorder says when a test needs a broker', async () => {
   }
 })
 
+test('a recorder refuses what a node refuses', async () => {
+  const app = new App().handle(double, () => 'é'.repeat(8192))
+  const recorder = new Recorder(app)
+  const text = 'x'.repeat(16 << 20)
+  await assert.rejects(app.enqueue(double, { text }), { name: 'NotSent', message: /16 MiB/ })
+  await assert.rejects(app.enqueue(double, {}, { key: 'a' }), /has no keys/)
+  const ref = await app.queue('default', { keys: true }).enqueue(double, {}, { key: 'a' })
+  await recorder.drain()
+  await assert.rejects(ref.result(), { code: 'result_cut' })
+})
+
 const skip = !process.env.TRIAGEMQ_TEST_LONG
 test('drain runs jobs with different keys, but not an endless chain', { skip }, async () => {
   const app = new App()
@@ -91,6 +102,7 @@ test('a node serves an app and its worker, and restores everything at its stop',
   const worker = await node.startWorker()
   assert.equal(worker.health.state, 'running')
   assert.equal(await (await app.enqueue(double, { n: 2 })).result(), 4)
+  app.queue('many', { deliveryLimit: 5 })
   app.handle(defineJob('many', { queue: 'many', attempts: 1000 }), () => {})
   await assert.rejects(node.startWorker({ queues: ['many'] }), /delivery-limit/)
   await node.stop()

@@ -13,6 +13,8 @@ import {
 } from './definition.js'
 import { defaultLogger, type Logger, loggerRule } from './logger.js'
 import { check, checkOptions, millis, ofType, type Rules, shortText } from './options.js'
+import { type OutboxOptions, outboxRule } from './outbox.js'
+import { DEFAULT_SETTINGS, type QueueSettings } from './queue.js'
 import { AmqpSender } from './sender.js'
 import { type ConnectionOptions, checkConnectionOptions, connectionRules } from './settings.js'
 import { Superseded } from './superseded.js'
@@ -23,6 +25,8 @@ export interface AppOptions extends ConnectionOptions {
   enqueueTimeout?: number
   /** By default, warnings and errors go to the standard error. */
   logger?: Logger
+  /** The table for the jobs that have the option `tx`. */
+  outbox?: OutboxOptions
 }
 
 export interface ScheduleOptions extends Pick<EnqueueOptions, 'priority' | 'key' | 'headers'> {
@@ -46,6 +50,7 @@ const appRules: Rules<AppOptions> = {
   ...connectionRules,
   enqueueTimeout: millis(1),
   logger: loggerRule,
+  outbox: outboxRule,
 }
 
 const scheduleRules: Rules<ScheduleOptions> = {
@@ -73,9 +78,9 @@ export class App extends Client {
     const isUrl = typeof options === 'string' || Array.isArray(options)
     const given = (isUrl ? { url: options } : options) as AppOptions
     checkOptions(given, appRules, 'App')
-    const { enqueueTimeout, logger = defaultLogger, ...connection } = given
+    const { enqueueTimeout, logger = defaultLogger, outbox, ...connection } = given
     checkConnectionOptions(connection)
-    super(new AmqpSender(() => this), enqueueTimeout)
+    super(new AmqpSender(() => this), enqueueTimeout, new Map(), { ...outbox })
     this.#connection = connection
     this.logger = logger
   }
@@ -151,6 +156,10 @@ export class App extends Client {
     } finally {
       ignoreSignals()
     }
+  }
+
+  protected override knownSettings(queue: string): QueueSettings | undefined {
+    return this.queues.get(queue) ?? (this.handlers.has(queue) ? DEFAULT_SETTINGS : undefined)
   }
 
   #register(queue: string, name: string, registration: Registration): this {

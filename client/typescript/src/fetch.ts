@@ -6,10 +6,12 @@ import type { PreparedJob } from './definition.js'
 import { type FetchConnection, HttpNodes } from './fetch-nodes.js'
 import { BulkHttpSender, HttpSender } from './fetch-sender.js'
 import { checkOptions, millis, type Rules } from './options.js'
+import { type OutboxOptions, outboxRule, type TransactionOptions } from './outbox.js'
 import type { QueueSettings } from './queue.js'
 import { connectionRules } from './settings.js'
 
 export type { Batch, BatchOptions, Middleware } from './client.js'
+export type { RunStatement, Transaction } from './database.js'
 export {
   defineJob,
   type EnqueueOptions,
@@ -27,18 +29,22 @@ export {
   TriageMQError,
   Unknown,
 } from './errors.js'
+export type { OutboxOptions, TransactionOptions } from './outbox.js'
 export type { QueueOptions } from './queue.js'
 export type { JobRef, JobStatus } from './ref.js'
 
 export interface FetchAppOptions extends FetchConnection {
   /** How many milliseconds an enqueue waits for its confirm. The default is 30 seconds. */
   enqueueTimeout?: number
+  /** The table for the jobs that have the option `tx`. */
+  outbox?: OutboxOptions
 }
 
 const rules: Rules<FetchAppOptions> = {
   url: connectionRules.url,
   token: connectionRules.token,
   enqueueTimeout: millis(1),
+  outbox: outboxRule,
 }
 
 /** Enqueues jobs and reads their status over HTTP. It holds no connection, so it needs no close. */
@@ -53,13 +59,13 @@ export class FetchApp extends Client {
     const nodes = new HttpNodes(given)
     const queues = new Map<string, QueueSettings>()
     const sender = new HttpSender(nodes, queues)
-    super(sender, given.enqueueTimeout, queues)
+    super(sender, given.enqueueTimeout, queues, { ...given.outbox })
     this.#nodes = nodes
     this.#sender = sender
   }
 
-  override enqueueMany<One extends PreparedJob>(jobs: Jobs<One>) {
-    return this.#bulkClient().enqueueMany(jobs)
+  override enqueueMany<One extends PreparedJob>(jobs: Jobs<One>, options?: TransactionOptions) {
+    return this.#bulkClient().enqueueMany(jobs, options)
   }
 
   override enqueueBatch<Result>(
@@ -75,7 +81,7 @@ export class FetchApp extends Client {
   #bulkClient(): Client {
     const isReplaced = this.sender !== this.#sender // A test's recorder does this.
     const sender = isReplaced ? this.sender : new BulkHttpSender(this.#nodes, this.queues)
-    const client = new Client(sender, this.enqueueTimeout, this.queues)
+    const client = new Client(sender, this.enqueueTimeout, this.queues, this.outbox)
     client.middleware.push(...this.middleware)
     return client
   }

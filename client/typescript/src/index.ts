@@ -2,6 +2,7 @@ export { App, type AppOptions, type ScheduleOptions } from './app.js'
 export type { BatchOutcome, Handler, Job } from './attempt.js'
 export type { Backoff } from './backoff.js'
 export type { Batch, BatchOptions, Middleware, Sender } from './client.js'
+export type { RunStatement, Transaction } from './database.js'
 export {
   defineEvent,
   defineJob,
@@ -31,6 +32,7 @@ export {
   Unknown,
 } from './errors.js'
 export type { LogFields, Logger } from './logger.js'
+export type { OutboxOptions, TransactionOptions } from './outbox.js'
 export type { QueueOptions } from './queue.js'
 export type { JobRef, JobStatus, WaitOptions } from './ref.js'
 export type { ConnectionOptions, TlsOptions } from './settings.js'

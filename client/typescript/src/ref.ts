@@ -47,18 +47,23 @@ export interface WaitOptions {
 
 /** One question waits at most this long, because the broker keeps it after its caller has left. */
 const QUESTION_WAIT = 20_000
+const RELAY_POLL = 100
+const NOT_RELAYED = 'Its transaction may be open or rolled back, or the relay has not sent it yet.'
 const NOT_FOUND = new Set<unknown>(['job_not_found', 'queue_not_found'])
 
 /** Refers to a job by its queue and ID. */
 export class JobRef<Result = unknown> {
   readonly #client: Client
+  readonly #viaOutbox: boolean
 
   constructor(
     client: Client,
     readonly queue: string,
     readonly id: string,
+    viaOutbox = false,
   ) {
     this.#client = client
+    this.#viaOutbox = viaOutbox
   }
 
   /** Returns the job's current status, or throws JobNotFound. */
@@ -73,7 +78,7 @@ export class JobRef<Result = unknown> {
     const timeout = timeoutOf(options, 'a wait') ?? Number.POSITIVE_INFINITY
     const deadline = performance.now() + timeout
     // The first question does not wait, so that a queue without records is reported at once.
-    let status = await this.#ask(0, Math.min(timeout, enqueueTimeout))
+    let status = await this.#askFirst(options.timeout ?? enqueueTimeout)
     while (!status.finished) {
       if (!status.records) {
         const advice = 'Turn them on with "triagemq job keep".'
@@ -113,12 +118,30 @@ export class JobRef<Result = unknown> {
     return this.#client.sender.cancel(this.queue, this.id, timeout)
   }
 
+  /** The wait for the relay always has a limit, because a job that was rolled back never comes. */
+  async #askFirst(limit: number): Promise<JobStatus> {
+    const deadline = performance.now() + limit
+    for (;;) {
+      try {
+        return await this.#ask(0, Math.min(limit, this.#client.enqueueTimeout))
+      } catch (error) {
+        if (!this.#viaOutbox || !(error instanceof JobNotFound)) throw error
+      }
+      if (performance.now() >= deadline) {
+        const message = `Job ${this.id} has not reached its queue after ${limit} ms. ${NOT_RELAYED}`
+        throw new TimedOut(message, { code: 'timeout' })
+      }
+      await new Promise((resolve) => setTimeout(resolve, RELAY_POLL))
+    }
+  }
+
   async #ask(wait: number, timeout: number): Promise<JobStatus> {
     try {
       return await this.#client.sender.status(this.queue, this.id, wait, timeout)
     } catch (error) {
       if (!(error instanceof Refused) || !NOT_FOUND.has(error.code)) throw error
-      throw new JobNotFound(error.message, { code: error.code })
+      const message = this.#viaOutbox ? `${error.message}. ${NOT_RELAYED}` : error.message
+      throw new JobNotFound(message, { code: error.code })
     }
   }
 }

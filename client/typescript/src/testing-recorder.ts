@@ -5,6 +5,7 @@ import type { Client, Sender } from './client.js'
 import type { PreparedJob } from './definition.js'
 import { checkOffline } from './effect.js'
 import { exceedsBytes } from './json.js'
+import { checkOptions, ofType } from './options.js'
 import { DEFAULT_SETTINGS } from './queue.js'
 import type { JobStatus } from './ref.js'
 
@@ -21,6 +22,13 @@ export class NeedsBroker extends Error {
 export interface RecordedJob extends PreparedJob {
   /** The arguments as a handler gets them, after their way through JSON. */
   readonly args: Record<string, unknown>
+  /** The job was enqueued with the option `tx`. */
+  readonly inTransaction: boolean
+}
+
+export interface RecorderOptions {
+  /** Records the jobs that have a transaction, even if it is rolled back. They are not inserted. */
+  assumeCommit?: boolean
 }
 
 const MAX_FOLLOW_UP_JOBS = 10_000
@@ -45,13 +53,19 @@ export class Recorder implements Disposable {
   readonly #waiting: PreparedJob[] = []
   readonly #succeeded = new Map<string, JobStatus>()
 
-  constructor(app: Client) {
+  constructor(app: Client, options: RecorderOptions = {}) {
+    checkOptions(options, { assumeCommit: ofType('boolean') }, 'Recorder')
     const { handlers = new Map(), middleware } = app as Client & Partial<Registry>
     this.#app = app
     this.#registry = { handlers, middleware }
     this.#sender = app.sender
     app.sender = {
-      send: async (job) => this.#record(job),
+      send: async (job) => this.#record(job, false),
+      insert: async (job) => {
+        if (options.assumeCommit) return this.#record(job, true)
+        const advice = 'To record its jobs in any case, use the option assumeCommit.'
+        throw new Error(`A Recorder cannot see whether a transaction commits. ${advice}`)
+      },
       status: async (queue, id) => this.#status(queue, id),
       cancel: () => Promise.reject(new NeedsBroker('Only the broker can cancel a job')),
       async close() {},
@@ -81,9 +95,9 @@ export class Recorder implements Disposable {
     this.restore()
   }
 
-  #record(job: PreparedJob): void {
+  #record(job: PreparedJob, inTransaction: boolean): void {
     checkOffline(job, this.#app.queues.get(job.queue ?? '') ?? DEFAULT_SETTINGS)
-    this.enqueued.push({ ...job, args: JSON.parse(job.body) })
+    this.enqueued.push({ ...job, args: JSON.parse(job.body), inTransaction })
     if (job.queue !== undefined) {
       this.#waiting.push(job)
       return

@@ -1,2 +1,7 @@
 export { type NodeOptions, startNode, type TestNode } from './testing-node.js'
-export { NeedsBroker, type RecordedJob, Recorder } from './testing-recorder.js'
+export {
+  NeedsBroker,
+  type RecordedJob,
+  Recorder,
+  type RecorderOptions,
+} from './testing-recorder.js'

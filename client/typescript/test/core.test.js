@@ -148,7 +148,7 @@ describe('enqueueing', { concurrency: 3 }, () => {
     await api('PUT', `queues/%2F/${stream.queue}`, { durable: true, arguments: type })
     await assert.rejects(app.enqueue(stream), { name: 'Refused', message: /is a stream/ })
 
-    await api('PUT', `queues/%2F/${queue}`, { durable: true })
+    await api('PUT', `queues/%2F/${queue}`, { durable: true, arguments: { 'x-job-records': true } })
     const job = defineJob('job', { queue })
     await app.queue(queue, { rate: '1/s' }).enqueueMany([job.prepare(), job.prepare()])
     assert.equal(log.filter(({ detail }) => /--rate/.test(detail)).length, 1)

@@ -14,6 +14,7 @@ app.handle(invoice, async ({ order }, job) => `${order.toFixed()} ${job.signal.a
 app.handle(cleanup, (_, job) => job.stepWithCursor('rows', 0, (from, save) => save(from + 1)))
 app.subscribe(placed, { queue: 'mail' }, ({ order }) => order.toFixed())
 app.schedule('@daily', cleanup)
+await app.enqueue(invoice, { order: 1 }, { runIn: 1, tx: async (text) => text.length })
 
 export function describe(error: TriageMQError): string {
   if (error instanceof Refused) return 'refused'
@@ -32,5 +33,7 @@ await app.enqueue(cleanup, { order: 1 })
 await app.enqueue(invoice, { order: 1 }, { runin: 1 })
 // @ts-expect-error The result has the wrong type.
 app.handle(invoice, () => 1)
+// @ts-expect-error The function does not return the statement's result.
+await app.enqueue(invoice, { order: 1 }, { tx: async () => {} })
 // @ts-expect-error An event is not a job.
 await app.enqueue(placed, { order: 1 })

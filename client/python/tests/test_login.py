@@ -181,9 +181,13 @@ def test_the_documented_permissions_are_enough(node, queue):
         permit(configure="^mail$", write="^(mail|amq[.]default)$", read="^(mail|amq[.]topic)$")
         with working(app):
             assert job.enqueue().result(PATIENCE) == 1
+    permit(write="^$")
+    with App(url) as app, pytest.raises(Refused, match="write access to exchange 'amq.default'"):
+        app.remote("sold", queue="mail").enqueue()
     permit()
     with App(url) as app:
         app.remote("sold", queue="mail").enqueue()
+        app.remote("sold", queue="mail", priority=1).enqueue()
     permit(write="^amq[.](default|topic)$", read="^mail$")
     with App(url) as app:
         app.remote("sold", queue="mail", priority=1).enqueue().cancel()

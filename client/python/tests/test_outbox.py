@@ -124,9 +124,10 @@ def test_middleware_sees_an_error_but_cannot_suppress_it(app, job):
                 seen.append(error)
 
     app.use(Forgiving())
+    prepared = job.prepare()
     with pytest.raises(InvalidJob, match="header weight") as caught:
-        app.enqueue_many([job.prepare()] * 2, tx=TX)
-    assert seen == [caught.value] * 2
+        app.enqueue_many([prepared] * 2, tx=TX)
+    assert (seen, prepared.headers) == ([caught.value] * 2, {})
 
 
 def test_a_recorder_forgets_what_sqlalchemy_rolls_back(app, job, sqlite):
@@ -144,7 +145,11 @@ def test_a_recorder_forgets_what_sqlalchemy_rolls_back(app, job, sqlite):
         inside.enqueue(5)
         sqlite.close()
         recorder.drain()
-        assert [each.args["n"] for each in recorder.enqueued] == [3]
+        with sqlite.bind.connect() as connection:
+            job.using(tx=connection).enqueue(6)
+            connection.commit()
+            job.using(tx=connection).enqueue(7)
+        assert [each.args["n"] for each in recorder.enqueued] == [3, 6]
         assert kept.result() == 3
         with pytest.raises(JobNotFound):
             lost.status()
@@ -172,6 +177,10 @@ def test_a_reference_waits_for_the_relay(node, queue, monkeypatch):
                     action()
             with pytest.raises(TimeoutError, match="rolled back"):
                 ref.result(0)
+            clock = SimpleNamespace(monotonic=iter([0, 0, 31]).__next__)
+            monkeypatch.setattr(triagemq.ref, "time", clock)
+            with pytest.raises(TimeoutError, match="after 30 s"):
+                ref.result()
             relay = SimpleNamespace(monotonic=lambda: 0, sleep=lambda _: job.enqueue(1))
             monkeypatch.setattr(triagemq.ref, "time", relay)
             assert ref.result() == 1

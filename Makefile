@@ -287,6 +287,10 @@ bench-jobs: build ## compare the Python and TypeScript libraries with Celery and
 	cd testing/peers/jobs && npm install --no-package-lock --ignore-scripts --no-audit --no-fund
 	cd testing/peers && $(GO) run . jobs -python "$${TRIAGEMQ_TOOLS:-$$HOME/.cache/triagemq-tools}/python/bin/python" $(PEERS)
 
+.PHONY: bench-outbox
+bench-outbox: build ## measure the outbox relay on PostgreSQL and MariaDB (4 minutes; needs both servers); ROWS=1000000 sets the backlog
+	TRIAGEMQ_TEST_SERVERS=all TRIAGEMQ_TEST_BINARY=$(CURDIR)/bin/triagemq $(GO) test -tags ha -v -timeout 30m -run '^$$' -bench . -benchtime 1x ./testing/outbox $(if $(ROWS),-rows $(ROWS))
+
 .PHONY: bench-standby
 bench-standby: build ## measure what a standby site costs the active one, its lag and a planned switch (4 minutes; needs root, iproute2 and iptables)
 	bin/triagemq-bench standby

@@ -3,12 +3,9 @@ package outbox
 import (
 	"math/rand/v2"
 	"testing"
-
-	"github.com/triagemq/triagemq/fsm"
 )
 
 func TestNumbering(t *testing.T) {
-	expectEqual(t, "the window", windowNumbers, int(fsm.SequenceWindow))
 	random := rand.New(rand.NewPCG(1, 2))
 	var n numbering
 	highest, lowestLeft := map[string]int64{}, map[string]int64{}

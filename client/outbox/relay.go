@@ -145,7 +145,7 @@ func (r *Relay) setRunning(running bool) (was bool) {
 }
 
 // sweep visits each queue that has rows, and publishes at most one page of them, so that the
-// backlog of one queue does not delay another. It reports whether it has left rows for lack of room.
+// backlog of one queue does not delay another. It reports whether a page was too small.
 func (r *Relay) sweep(ctx context.Context) (hasMore bool, err error) {
 	held, err := r.retry(ctx)
 	if err != nil {

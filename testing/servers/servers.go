@@ -30,25 +30,14 @@ func Redis(t testing.TB) (socket string) {
 // socket, which drivers accept as a host name. The user postgres needs no password.
 func PostgreSQL(t testing.TB) (host string) {
 	t.Helper()
-	binary, ws := find(t, "postgres", "/usr/lib/postgresql/*/bin"), newWorkspace(t)
-	data := filepath.Join(ws.dir, "data")
-	initdb := ws.command(filepath.Join(filepath.Dir(binary), "initdb"), "-D", data, "-U", "postgres", "--auth=trust", "--encoding=UTF8", "--locale=C", "--no-sync")
-	if out, err := initdb.CombinedOutput(); err != nil {
-		t.Fatalf("initdb: %v\n%s", err, out)
-	}
-	fast := syscall.SIGINT // SIGTERM would wait for clients
-	ws.serve(t, "ready to accept connections", fast, binary, "-D", data, "-k", ws.dir, "-c", "listen_addresses=", "-c", "fsync=off")
-	return ws.dir
+	return startPostgreSQL(t, "-c", "fsync=off").Socket
 }
 
 // MariaDB runs a MariaDB server until the test ends, and returns the path of its Unix socket. The
 // server has no access control and no database.
 func MariaDB(t testing.TB) (socket string) {
 	t.Helper()
-	binary, ws := find(t, "mariadbd", "/usr/sbin"), newWorkspace(t)
-	socket = filepath.Join(ws.dir, "mariadb.sock")
-	ws.serve(t, "ready for connections", syscall.SIGTERM, binary, "--no-defaults", "--skip-grant-tables", "--skip-networking", "--datadir", ws.dir, "--socket", socket)
-	return socket
+	return DurableMariaDB(t).Socket
 }
 
 // find returns the path of a program. It searches PATH first, and then the directories that match

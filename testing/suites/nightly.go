@@ -27,6 +27,10 @@ func Nightly() []Suite {
 			Packages: "testing/system", Tag: "ha", Run: "^TestHA", Skip: "^TestHAUpgrade", Timeout: 150 * time.Minute, Resume: ByTest,
 		}}}),
 		inGroup("library", librarySuites()...),
+		inGroup("outbox", Suite{Name: "outbox", NeedsServer: true, Tests: []GoTest{
+			{Packages: "testing/outbox", Tag: "ha", Run: "^TestHA", Timeout: 30 * time.Minute, Resume: ByTest},
+			{Packages: "client/outbox", Run: "^Test(PostgreSQL|MariaDB)$", Subtests: "^plans$", Timeout: 30 * time.Minute, Flags: []string{"-backlog=300000"}},
+		}}),
 		inGroup("root", rootSuites()...),
 		inGroup("chaos", chaosSuites()...),
 		inGroup("install", Suite{

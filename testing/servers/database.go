@@ -13,15 +13,15 @@ type Database struct {
 	// Socket has the form that [PostgreSQL] or [MariaDB] returns.
 	Socket string
 
-	serve func() (kill func())
-	kill  func()
+	serve func() (end func(syscall.Signal))
+	end   func(syscall.Signal)
 }
 
 // Kill sends SIGKILL to the server, and waits until all its processes have exited.
-func (d *Database) Kill() { d.kill() }
+func (d *Database) Kill() { d.end(syscall.SIGKILL) }
 
 // Start starts a server that was killed, and waits until it has recovered.
-func (d *Database) Start() { d.kill = d.serve() }
+func (d *Database) Start() { d.end = d.serve() }
 
 // DurablePostgreSQL is like [PostgreSQL], but each commit waits for an fsync.
 func DurablePostgreSQL(t testing.TB) *Database {
@@ -39,18 +39,28 @@ func startPostgreSQL(t testing.TB, args ...string) *Database {
 	}
 	const fast = syscall.SIGINT // SIGTERM would wait for clients
 	args = append(args, "-D", data, "-k", ws.dir, "-c", "listen_addresses=")
-	d := &Database{Socket: ws.dir, serve: func() func() { return ws.serve(t, "ready to accept connections", fast, binary, args...) }}
+	d := &Database{Socket: ws.dir, serve: func() func(syscall.Signal) { return ws.serve(t, "ready to accept connections", fast, binary, args...) }}
 	d.Start()
 	return d
 }
 
-// DurableMariaDB is like [MariaDB], whose commits also wait for an fsync.
+// DurableMariaDB is like [MariaDB], but can recover from a kill.
 func DurableMariaDB(t testing.TB) *Database {
+	t.Helper()
+	d := startMariaDB(t)
+	d.end(syscall.SIGTERM) // A new data directory is valid only after its first checkpoint.
+	d.Start()
+	return d
+}
+
+func startMariaDB(t testing.TB) *Database {
 	t.Helper()
 	binary, ws := find(t, "mariadbd", "/usr/sbin"), newWorkspace(t)
 	socket := filepath.Join(ws.dir, "mariadb.sock")
 	args := []string{"--no-defaults", "--skip-grant-tables", "--skip-networking", "--datadir", ws.dir, "--socket", socket}
-	d := &Database{Socket: socket, serve: func() func() { return ws.serve(t, "ready for connections", syscall.SIGTERM, binary, args...) }}
+	d := &Database{Socket: socket, serve: func() func(syscall.Signal) {
+		return ws.serve(t, "ready for connections", syscall.SIGTERM, binary, args...)
+	}}
 	d.Start()
 	return d
 }

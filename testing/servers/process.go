@@ -12,8 +12,8 @@ import (
 const timeout = time.Minute
 
 // serve starts a server and returns when its output contains ready. When the test ends, the server
-// is sent the signal stop. The returned function kills it, and waits until it has exited.
-func (w *workspace) serve(t testing.TB, ready string, stop syscall.Signal, binary string, args ...string) (kill func()) {
+// is sent the signal stop. The returned function ends it earlier, and waits until it has exited.
+func (w *workspace) serve(t testing.TB, ready string, stop syscall.Signal, binary string, args ...string) (end func(syscall.Signal)) {
 	t.Helper()
 	log := &serverLog{phrase: []byte(ready), seen: make(chan struct{})}
 	cmd := w.command(binary, args...)
@@ -39,8 +39,8 @@ func (w *workspace) serve(t testing.TB, ready string, stop syscall.Signal, binar
 	case <-time.After(timeout):
 		t.Fatalf("%s is not ready after %v:\n%s", binary, timeout, log)
 	}
-	return func() {
-		_ = cmd.Process.Kill() // fails only if it has exited
+	return func(s syscall.Signal) {
+		_ = cmd.Process.Signal(s) // fails only if it has exited
 		<-exited
 	}
 }

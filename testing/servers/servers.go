@@ -37,7 +37,7 @@ func PostgreSQL(t testing.TB) (host string) {
 // server has no access control and no database.
 func MariaDB(t testing.TB) (socket string) {
 	t.Helper()
-	return DurableMariaDB(t).Socket
+	return startMariaDB(t).Socket
 }
 
 // find returns the path of a program. It searches PATH first, and then the directories that match

@@ -8,6 +8,8 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/jobs"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
@@ -167,4 +169,29 @@ func TestExactRetryDelayIsRead(t *testing.T) {
 	a.send(command.ReportExchange, fmt.Sprint(d.DeliveryTag), amqp091.Publishing{Headers: options})
 	must(t, d.Nack(false, true))
 	receive(t, deliveries, "the second attempt")
+}
+
+// A worker exits after a lasting refusal, so an unfinished upgrade must not look like one.
+func TestUnfinishedUpgradeIsNotALastingRefusal(t *testing.T) {
+	for code, want := range map[fsm.Code]jobs.StatusCode{fsm.NotYet: jobs.StatusUnavailable, fsm.PreconditionFailed: jobs.StatusInvalid} {
+		if got := refusalOf(&broker.Refusal{Code: code}).Code; got != want {
+			t.Errorf("%v is answered with %s, want %s", code, got, want)
+		}
+	}
+}
+
+func TestSchedulesCountAsPartialBytes(t *testing.T) {
+	a := newAsker(t)
+	config := testConfig()
+	config.MessageBytesMax, config.PartialBytesMax = 500, 1000
+	a.server = serve(t, ForNode(a.node), config)
+	b := a.as("ann", ".*", ".*", ".*")
+	closed := b.NotifyClose(make(chan *amqp091.Error, 1))
+	for range 3 { // Each body is released when it has been answered.
+		b.declareSchedules(`"`+strings.Repeat("a", 600)+`"`, "", scheduleExchange, "warnings")
+	}
+	must(t, b.Publish(scheduleExchange, "q", false, false, amqp091.Publishing{ReplyTo: directReplyTo, Body: make([]byte, 1001)}))
+	if err := receive(t, closed, "the end of the connection"); err == nil || err.Code != amqp091.ResourceError {
+		t.Errorf("the connection has ended with %v, want a resource error", err)
+	}
 }

@@ -237,5 +237,5 @@ func lastErrorSuffix(q *fsm.QueueDetail) string {
 	if q.Failure == "" {
 		return ""
 	}
-	return "; last error: " + q.Failure
+	return "; last error: " + fsm.ErrorSummary(q.Failure)
 }

@@ -36,6 +36,7 @@ func TestBacklogStates(t *testing.T) {
 			BacklogScheduled, "move to another queue",
 		},
 		{"one retry", retrying(1, ""), BacklogRetrying, "1 message failed and is waiting to be retried"},
+		{"retries with a stack trace", retrying(2, "Traceback (most recent call last):\n  in main\nboom"), BacklogRetrying, "; last error: boom"},
 		{"retries with an error", retrying(2, "boom"), BacklogRetrying, "are waiting to be retried; last error: boom"},
 		{"order", stalledBehind("key-ordered", true), BacklogStuck, ""},
 		{"a concurrency that is reached", stalledBehind("concurrency", 2), BacklogStuck, ""},

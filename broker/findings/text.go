@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker/phrase"
+	"github.com/triagemq/triagemq/fsm"
 )
 
 // These are the lengths, in characters, at which a summary cuts texts from clients.
@@ -44,6 +45,7 @@ func (d *Description) privateFact(name string, value any) {
 // addLastError appends a queue's last failure reason to the summary, if there is one.
 func (d *Description) addLastError(reason string) {
 	if reason != "" && d.mayRead {
+		reason = fsm.ErrorSummary(reason)
 		d.Summary += "; last error: " + shorten(reason, errorRunesMax)
 		d.fact("last_error", reason)
 	}

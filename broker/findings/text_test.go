@@ -27,3 +27,11 @@ func TestTimeToCover(t *testing.T) {
 		}
 	}
 }
+
+func TestASummaryHasNoStackTrace(t *testing.T) {
+	d := Description{mayRead: true}
+	d.addLastError("boom\nin main")
+	if want := "; last error: boom"; d.Summary != want {
+		t.Errorf("summary = %q, want %q", d.Summary, want)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
@@ -90,7 +91,7 @@ func batchFields(b *schema.Batch) *output.Table {
 	}
 	t.Row("Progress", progress)
 	t.Row("Members", fmt.Sprintf("%d pending, %d succeeded, %d failed, %d canceled", b.Pending, b.Succeeded, b.Failed, b.Canceled))
-	addRow(t, "Last error", b.LastError)
+	addRow(t, "Last error", fsm.ErrorSummary(b.LastError))
 	addRow(t, "Member queue", b.MemberQueue)
 	addRow(t, "Completion queue", b.CompletionQueue)
 	t.Row("Created", localTime(&b.CreatedAt)+" by "+b.CreatedBy)

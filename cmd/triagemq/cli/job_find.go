@@ -166,7 +166,11 @@ func printTimeline(w io.Writer, j *schema.Job) {
 	hasLastTrace := j.StackTrace == ""
 	for _, step := range j.Timeline {
 		printJobRow(w, stepTime(j, &step), step.Text)
-		printWorkerText(w, indent, step.Detail, step.StackTrace, step.Cut)
+		detail, isShortened := shortenLines(step.Detail)
+		printWorkerText(w, indent, detail, step.StackTrace, step.Cut)
+		if isShortened {
+			output.PrintIndented(w, indent, indent, "(Long lines are shortened. Add --json to see them in full.)")
+		}
 		hasLastTrace = hasLastTrace || step.StackTrace == j.StackTrace
 	}
 	if !hasLastTrace {

@@ -25,6 +25,18 @@ func printWorkerText(w io.Writer, indent, text, stackTrace string, isCut bool) {
 	}
 }
 
+// shortenLines cuts the lines that would bury the rest of a job's history, such as a result in JSON.
+func shortenLines(text string) (_ string, isShortened bool) {
+	const lineRunesMax = 500
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		if runes := []rune(line); len(runes) > lineRunesMax {
+			lines[i], isShortened = string(runes[:lineRunesMax])+"…", true
+		}
+	}
+	return strings.Join(lines, "\n"), isShortened
+}
+
 // addTraceRows adds the trace of a message's job to a table of fields.
 func addTraceRows(t *output.Table, traces *schema.JobTraces) {
 	addRow(t, "Trace ID", traces.TraceID)

@@ -120,6 +120,41 @@ func TestStackTraceAndTraceIDOfAFailedCommand(t *testing.T) {
 	}
 }
 
+func TestOverviewsShowOnlyTheSummaryOfAnError(t *testing.T) {
+	b, c := brokerWith(t, "emails")
+	s := &jobScene{deadScene{t, b.HTTP}, c}
+	s.call("PUT", "policies/%2F/slow", `{"pattern":"^emails$","definition":{"delayed-retry-type":"all","delayed-retry-min":3600000}}`)
+	publishWith(t, b, nil, "bad\ngood\n", "emails")
+	runAt(t, b, nil, io.Discard, "consume", "emails", "--count", "1", "--prefetch", "1", "--exec",
+		`grep -q good || { printf 'in main\nboom\n' >&2; exit 1; }`)
+	for _, command := range []string{"queue list", "queue show emails"} {
+		var out strings.Builder
+		runAt(t, b, nil, &out, strings.Fields(command)...)
+		if !strings.Contains(out.String(), "boom (exit status 1)\n") || strings.Contains(out.String(), "in main") {
+			t.Errorf("%s does not print just the summary of the error:\n%s", command, &out)
+		}
+	}
+}
+
+func TestFindShortensALongResult(t *testing.T) {
+	b, c := brokerWith(t, "emails")
+	s := &jobScene{deadScene{t, b.HTTP}, c}
+	s.expect("job keep --for 1d", exit.OK, ``)
+	publishWith(t, b, nil, "x", "emails --message-id long")
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	err := c.Consume(ctx, "emails", func(_ context.Context, d *client.Delivery) error {
+		stop()
+		d.SetResult(strings.Repeat("é", 4000) + "end")
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.expect("job find long", exit.OK, `\| é{500}…\n +\(Long lines are shortened. Add --json`)
+	s.expect("job find long --json", exit.OK, `éend`)
+}
+
 func TestPublishWithJobKeys(t *testing.T) {
 	b, c := brokerWith(t, "q")
 	for _, step := range []struct {

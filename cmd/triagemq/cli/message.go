@@ -18,6 +18,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
@@ -431,7 +432,7 @@ func (m *messageInfo) printErrors(w io.Writer) {
 			if e.Time != nil {
 				at = e.Time.Local().Format(time.DateTime)
 			}
-			t.Row(attempt, at, cmp.Or(output.OneLine(e.Error, 1024), "(none reported)"))
+			t.Row(attempt, at, cmp.Or(output.OneLine(fsm.ErrorSummary(e.Error), 1024), "(none reported)"))
 		}
 		t.Print(w)
 	}

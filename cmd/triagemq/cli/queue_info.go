@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
@@ -141,14 +142,15 @@ func (q *queueInfo) diagnosis() string {
 		labels = append(labels, f.Label)
 	}
 	labeled := strings.Join(slices.Compact(labels), ", ")
-	why := strings.Replace(q.Why, "; last error: "+q.LastError, "", 1)
+	why := q.Why
+	if q.LastError != "" {
+		why, _, _ = strings.Cut(why, "; last error: ")
+	}
 	switch {
 	case q.Stream != nil:
 		return strings.TrimPrefix(labeled+"; "+q.Stream.summary(), "; ")
 	case labeled != "":
 		return labeled
-	case q.LastError == "" && !q.isHolding():
-		return q.Why
 	case q.isHolding() && q.Ready > 0:
 		return "holds " + output.Messages(q.Ready) + "; " + why
 	}
@@ -167,7 +169,7 @@ func (q *queueInfo) why() string {
 	if q.LastError == "" || !hasFailures {
 		return why
 	}
-	return strings.TrimPrefix(why+"; last error: "+q.LastError, "; ")
+	return strings.TrimPrefix(why+"; last error: "+fsm.ErrorSummary(q.LastError), "; ")
 }
 
 // whyRunesMax keeps a long error, such as a stack trace, from filling a terminal.

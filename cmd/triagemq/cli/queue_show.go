@@ -13,6 +13,7 @@ import (
 	"github.com/triagemq/triagemq/broker/findings"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
@@ -95,7 +96,7 @@ func (q *queueDetail) addJobs(t *output.Table) {
 	t.Row("Queue", q.Name)
 	t.Row("Virtual host", q.VHost)
 	t.Row("Status", cmp.Or(q.diagnosis(), "no backlog"))
-	addRow(t, "Last error", q.LastError)
+	addRow(t, "Last error", fsm.ErrorSummary(q.LastError))
 	t.Row("Ready", ready)
 	if q.Scheduling != nil {
 		t.Row("Limited", fmt.Sprintf("%d (ready, but held back by order or a limit)", q.Limited))

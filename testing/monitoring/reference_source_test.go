@@ -31,6 +31,9 @@ func readSource(t *testing.T) (names sourceNames) {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
+		if filepath.Base(filepath.Dir(path)) == "relay" { // It is not part of a node.
+			return nil
+		}
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return err

@@ -187,3 +187,39 @@ tests:
         exp_samples:
           - {labels: '{alertname="TriageMQTwoActiveSites"}', value: 1}
       - {expr: ALERTS, eval_time: 20m, exp_samples: []}
+
+  - name: an old row in an outbox raises one alert, and relays do not count as nodes
+    interval: 1m
+    input_series:
+      - {series: 'up{job="triagemq", instance="n1"}', values: 1x20}
+      - {series: 'triagemq_node_leader{job="triagemq", instance="n1"}', values: 1x20}
+      - {series: 'up{job="triagemq-outbox", instance="r1"}', values: 1x20}
+      - {series: 'up{job="triagemq-outbox", instance="r2"}', values: 1x20}
+      - {series: 'up{job="triagemq-outbox", instance="spare"}', values: 0x20}
+      - {series: 'triagemq_outbox_oldest_row_age_seconds{job="triagemq-outbox", instance="r1", table="late"}', values: 0+60x10 0x9}
+      - {series: 'triagemq_outbox_oldest_row_age_seconds{job="triagemq-outbox", instance="r2", table="late"}', values: 0+60x10 0x9}
+      - {series: 'triagemq_outbox_oldest_row_age_seconds{job="triagemq-outbox", instance="r3", table="busy"}', values: 200x20}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, alertstate, table) (ALERTS)
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="TriageMQOutboxLate", alertstate="firing", table="late"}', value: 1}
+      - {expr: ALERTS, eval_time: 12m, exp_samples: []}
+
+  - name: an outbox has lost its last relay, or has never had one
+    interval: 1m
+    input_series:
+      - {series: 'up{job="triagemq", instance="n1"}', values: 1x20}
+      - {series: 'triagemq_node_leader{job="triagemq", instance="n1"}', values: 1x20}
+      - {series: 'up{job="triagemq-eu-outbox", instance="r0"}', values: 0x20}
+      - {series: 'up{job="triagemq-outbox", instance="r1"}', values: 1x20}
+      - {series: 'triagemq_outbox_database_up{job="triagemq-outbox", instance="r1", table="served"}', values: 1x20}
+      - {series: 'triagemq_outbox_database_up{job="triagemq-outbox", instance="r2", table="served"}', values: 1x2 stale}
+      - {series: 'triagemq_outbox_database_up{job="triagemq-outbox", instance="r3", table="left"}', values: 1x2 stale}
+    promql_expr_test:
+      - expr: count by (alertname, alertstate, job, table) (ALERTS)
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="TriageMQOutboxRelayDown", alertstate="firing", job="triagemq-eu-outbox"}', value: 1}
+          - {labels: '{alertname="TriageMQOutboxRelayDown", alertstate="firing", job="triagemq-outbox", table="left"}', value: 1}

@@ -1,6 +1,7 @@
 # Alert rules for the scrape jobs in prometheus.yml. They read only jobs whose names start with
-# "triagemq", and the name of a job that scrapes per-queue metrics must end in "-queues". Clusters
-# are distinguished by their job names, or by a target label named "cluster".
+# "triagemq". The name of a job that scrapes per-queue metrics must end in "-queues", and that of a
+# job that scrapes outbox relays in "-outbox". Clusters are distinguished by their job names, or by
+# a target label named "cluster".
 #
 # Severity "page" means that messages are blocked or at risk now. Severity "ticket" means that
 # someone should investigate today.
@@ -39,10 +40,10 @@ groups:
     rules:
       - alert: TriageMQNoLeader
         expr: |
-          count by (job, cluster) (up{job=~"triagemq.*", job!~".*-queues"})
+          count by (job, cluster) (up{job=~"triagemq.*", job!~".*-(queues|outbox)"})
           unless on (job, cluster) triagemq_node_leader{job=~"triagemq.*"} == 1
           unless on (job, cluster) triagemq_standby_last_contact_seconds{job=~"triagemq.*"} < 10
-          or absent(up{job=~"triagemq.*", job!~".*-queues"})
+          or absent(up{job=~"triagemq.*", job!~".*-(queues|outbox)"})
         for: 30s
         labels: {severity: page}
         annotations:
@@ -52,7 +53,7 @@ groups:
       # A node that is down reports nothing, so its last known role counts.
       - alert: TriageMQNodeDown
         expr: |
-          up{job=~"triagemq.*", job!~".*-queues"} == 0
+          up{job=~"triagemq.*", job!~".*-(queues|outbox)"} == 0
           unless on (job, cluster, instance) last_over_time(triagemq_node_standby{job=~"triagemq.*"}[7d]) == 1
         for: 1m
         labels: {severity: page}
@@ -62,7 +63,7 @@ groups:
 
       - alert: TriageMQStandbyDown
         expr: |
-          up{job=~"triagemq.*", job!~".*-queues"} == 0
+          up{job=~"triagemq.*", job!~".*-(queues|outbox)"} == 0
           and on (job, cluster, instance) last_over_time(triagemq_node_standby{job=~"triagemq.*"}[7d]) == 1
         for: 5m
         labels: {severity: ticket}
@@ -123,3 +124,28 @@ groups:
         annotations:
           summary: "Prometheus cannot scrape per-queue metrics from the leader {{ $labels.instance }}, so the alerts on findings cannot name their queues."
           action: "Look up the error on the Targets page of Prometheus. The job needs the login of a user with the monitoring tag."
+
+  # These rules read the metrics of "triagemq outbox relay --health PORT".
+  - name: triagemq-outbox
+    rules:
+      - alert: TriageMQOutboxLate
+        expr: max by (job, cluster, table) (triagemq_outbox_oldest_row_age_seconds{job=~"triagemq.*-outbox"}) > 300
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "A job has waited in the table {{ $labels.table }} for {{ $value | humanizeDuration }}, or a relay has been unable to read the table."
+          action: "Run 'triagemq outbox status' to see which rows wait and why. If none is refused or failed, read the relay's log."
+
+      # Without a relay, nothing reports the age. Service discovery may also have removed the target.
+      - alert: TriageMQOutboxRelayDown
+        expr: |
+          max by (job, cluster) (up{job=~"triagemq.*-outbox"}) == 0
+          or on (job, cluster) (
+            max by (job, cluster, table) (last_over_time(triagemq_outbox_database_up{job=~"triagemq.*-outbox"}[1h]))
+            unless max by (job, cluster, table) (triagemq_outbox_database_up{job=~"triagemq.*-outbox"})
+          )
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "No outbox relay can be scraped{{ with $labels.table }} for the table {{ . }}{{ end }}, so committed jobs may be waiting in the database."
+          action: "Start 'triagemq outbox relay' with --health. If it exits, its last line says why. 'triagemq outbox status' shows what waits."

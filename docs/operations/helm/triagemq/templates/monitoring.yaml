@@ -41,8 +41,9 @@ spec:
 {{- if .Values.monitoring.rules.enabled }}
 {{- /* The rules are restricted to the jobs of this release, so that several releases can have them. */}}
 {{- $rules := .Files.Get "files/alerts.yml" }}
+{{- $rules = replace `job=~"triagemq.*-outbox"` (printf `job="%s-outbox"` $job) $rules }}
 {{- $rules = replace `job=~"triagemq.*-queues"` (printf `job="%s-queues"` $job) $rules }}
-{{- $rules = replace `job=~"triagemq.*", job!~".*-queues"` (printf `job="%s"` $job) $rules }}
+{{- $rules = replace `job=~"triagemq.*", job!~".*-(queues|outbox)"` (printf `job="%s"` $job) $rules }}
 {{- $rules = replace `job=~"triagemq.*"` (printf `job=~"%s(-queues)?"` $job) $rules }}
 {{- $rules = replace `triagemq:findings:current{` (printf `triagemq:findings:current{job="%s", ` $job) $rules }}
 ---

@@ -92,6 +92,10 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 	}
 	posting := maps.Clone(consume)
 	posting["post-header"], posting["post-ca-file"], posting["webhook-secret-file"] = "none", file, file
+	outbox := with(map[string]string{
+		"database": "", "database-file": "", "table": "a;b", "amqp": "h:1", "poll-interval": "0", "health": "h:port",
+	})
+	database := " --database mysql:///shop?socket=" + dir + "/socket"
 	oldNode := t.TempDir()
 	if err := datadir.WriteJSON(filepath.Join(oldNode, "identity.json"), datadir.NewIdentity("n1")); err != nil {
 		t.Fatal(err)
@@ -112,7 +116,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 			"oauth-client-id": "alone", "oauth-client-secret-file": none,
 			"oauth-audience-claim": "client_id", "oauth-ignore-scope": "maybe", "oauth-login-scopes": "openid",
 		},
-		"dev": {"nodes": "0", "safe-jobs": "maybe", "standby": "10", "data-dir": file, "amqp-port": "70000", "http-port": "0", "peer-port": "x", "gossip-port": "-1", "sqs-port": "-1", "kafka-port": "-1", "log-format": "xml",
+		"dev": {"nodes": "0", "for-tests": "maybe", "safe-jobs": "maybe", "standby": "10", "data-dir": file, "amqp-port": "70000", "http-port": "0", "peer-port": "x", "gossip-port": "-1", "sqs-port": "-1", "kafka-port": "-1", "log-format": "xml",
 			"oauth-issuer": "http://id.example.com", "oauth-audience": "alone", "oauth-user-claims": "email",
 			"oauth-client-id": "alone", "oauth-client-secret-file": none,
 			"oauth-audience-claim": "client_id", "oauth-ignore-scope": "maybe", "oauth-login-scopes": "openid",
@@ -228,6 +232,8 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 			"message-id": anyText, "correlation-id": anyText, "type": anyText, "run-in": "soon", "run-at": "2030-01-31T09:00:00",
 		}),
 		"consume q": with(consume), "consume q --post https://127.0.0.1:1": with(posting),
+		"outbox schema" + database: outbox, "outbox relay" + database: outbox, "outbox status" + database: outbox,
+
 		"login": with(map[string]string{"amqp": "h:1", "issuer": anyText}), "logout": with(map[string]string{"all": "maybe"}),
 		"version": {}, "docs": {}, "completion bash": {}, "man " + dir: {},
 		"inspect folder " + none:             {"json": "maybe", "verify": "maybe"},

@@ -11,6 +11,8 @@ import (
 var (
 	urlScheme = regexp.MustCompile(`^[^:]*://`)
 	nextURL   = regexp.MustCompile(`[, ]+[a-zA-Z]+://`)
+	// The URL of a database can have its password in a parameter.
+	passwordParameter = regexp.MustCompile(`(?i)([?&](?:ssl)?password=)[^\s"]+`)
 )
 
 // urlPasswords returns the password of each URL in a list, with the ":" and "@" around it. It does
@@ -34,7 +36,7 @@ func Redact(message, urls string) string {
 			message = strings.ReplaceAll(message, form, ":xxxxx@")
 		}
 	}
-	return message
+	return passwordParameter.ReplaceAllString(message, "${1}xxxxx")
 }
 
 // RedactURLs returns a list of URLs with their passwords hidden.

@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 
 	"github.com/triagemq/triagemq/client/outbox"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
@@ -75,7 +78,7 @@ func (f *outboxFlags) parse(in *Invocation, fs *flag.FlagSet) (*database.Databas
 		table.Name = d.Schema + "." + table.Name
 	}
 	if err := table.Validate(); err != nil {
-		return nil, table, exit.UsageErrorf("%w", err)
+		return nil, table, exit.UsageErrorf("--table: %s", strings.TrimPrefix(err.Error(), "outbox: "))
 	}
 	return d, table, nil
 }
@@ -143,7 +146,9 @@ func runRelay(in *Invocation) (err error) {
 		return err
 	}
 	service.PollInterval = cmp.Or(service.PollInterval, outbox.DefaultPollInterval)
-	ctx, stop := in.UntilInterrupted()
+	// The relay stops within seconds, so a second signal need not end it. Supervisors such as
+	// timeout send one to the process, and another to its group.
+	ctx, stop := signal.NotifyContext(in.Context, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if health != "" {
 		if service.Health, err = listenForHealth(health); err != nil {

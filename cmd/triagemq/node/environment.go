@@ -41,7 +41,8 @@ func (m Misnomer) String() string {
 // the variables of the CLI, which may share the server's environment, and the lock of "triagemq
 // dev".
 var otherVariables = []string{
-	"cluster-secret", "url", "amqp", "user", "password", "password-file", "token-file", "ca-file", "dev-lock",
+	"cluster-secret", "url", "amqp", "user", "password", "password-file", "token-file", "ca-file",
+	"database", "database-file", "dev-lock",
 }
 
 // injected matches the variables that Kubernetes sets in every pod for a service whose name begins

@@ -57,9 +57,14 @@ func Parse(text string) (*Database, error) {
 		return nil, err
 	}
 	if d.Dialect == outbox.PostgreSQL {
-		return d, d.configurePostgreSQL(u)
+		err = d.configurePostgreSQL(u)
+	} else {
+		err = d.configureMySQL(u)
 	}
-	return d, d.configureMySQL(u)
+	if err != nil {
+		return nil, err
+	}
+	return d, nil
 }
 
 // HasServer reports whether the database can be opened.

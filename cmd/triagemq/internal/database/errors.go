@@ -31,7 +31,9 @@ var remedies = map[string]string{
 	"3D000": fixName, "1049": fixName,
 	"3F000": fixTable, "42P01": fixTable, "1146": fixTable,
 	"42703": fixColumns, "1054": fixColumns,
-	"42501": fixPrivileges, "1142": fixPrivileges, "1143": fixPrivileges,
+	"42501": fixPrivileges, "1143": fixPrivileges,
+	// MySQL does not tell a user without privileges whether the table or the database exists.
+	"1142":  fixPrivileges + ". The table may also be missing. " + fixTable,
 	"1044":  fixName + ". " + fixPrivileges,
 	"22023": fixParameters, "42704": fixParameters, "3159": fixParameters,
 }

@@ -21,6 +21,17 @@ var postgresqlParameters = strings.Fields(`
 var sslModes = map[string]string{"true": "verify-full", "1": "verify-full", "false": "disable", "0": "disable", "no-verify": "require"}
 
 func (d *Database) configurePostgreSQL(u *urlParts) error {
+	conf, schema, err := postgresqlConfig(u)
+	if err != nil {
+		return err
+	}
+	isPlain := func(f *pgconn.FallbackConfig) bool { return f.TLSConfig == nil }
+	d.requiresTLS = conf.TLSConfig != nil && !slices.ContainsFunc(conf.Fallbacks, isPlain)
+	d.connector, d.Schema = stdlib.GetConnector(*conf), schema
+	return nil
+}
+
+func postgresqlConfig(u *urlParts) (_ *pgx.ConnConfig, schema string, _ error) {
 	var settings []string // A later one overrides an earlier one.
 	set := func(name, value string) {
 		if value != "" { // The variables of libpq, such as PGPASSWORD, fill the gaps.
@@ -36,29 +47,26 @@ func (d *Database) configurePostgreSQL(u *urlParts) error {
 	for _, p := range u.parameters {
 		switch {
 		case p.name == "schema": // PgBouncer would refuse it as a search_path.
-			d.Schema = p.value
+			schema = p.value
 		case p.name == "ssl" || p.name == "sslmode":
 			set("sslmode", cmp.Or(sslModes[p.value], p.value))
 		case slices.Contains(postgresqlParameters, p.name):
 			set(p.name, p.value)
 		default:
-			return p.unsupported("host, sslmode, sslrootcert, sslcert, sslkey and options")
+			return nil, "", p.unsupported("host, sslmode, sslrootcert, sslcert, sslkey and options")
 		}
 	}
 	conf, err := pgx.ParseConfig(strings.Join(settings, " "))
 	if invalid, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
 		invalid.ConnString = ""
-		return errors.New(strings.TrimPrefix(invalid.Error(), "cannot parse ``: "))
+		return nil, "", errors.New(strings.TrimPrefix(invalid.Error(), "cannot parse ``: "))
 	}
 	if err != nil {
-		return err
+		return nil, "", err
 	}
 	// PgBouncer's transaction mode can give each round trip another server. This mode needs only one.
 	conf.DefaultQueryExecMode = pgx.QueryExecModeExec
 	conf.ConnectTimeout = cmp.Or(conf.ConnectTimeout, connectTimeout)
 	conf.RuntimeParams["client_encoding"] = "UTF8"
-	isPlain := func(f *pgconn.FallbackConfig) bool { return f.TLSConfig == nil }
-	d.requiresTLS = conf.TLSConfig != nil && !slices.ContainsFunc(conf.Fallbacks, isPlain)
-	d.connector = stdlib.GetConnector(*conf)
-	return nil
+	return conf, schema, nil
 }

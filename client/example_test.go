@@ -443,7 +443,8 @@ func ExampleMessage_delay() {
 }
 
 // This example numbers the rows of an outbox table, which needs no idempotency key for each row.
-// Each row is enqueued only once, even if the program restarts and publishes it again.
+// Each row is enqueued only once, even if the program restarts and publishes it again. Package
+// outbox does this for PostgreSQL and MySQL.
 func ExamplePublisherConfig_outbox() {
 	ctx := context.Background()
 	c, err := client.Open(ctx, client.Config{Endpoints: cluster()})

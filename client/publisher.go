@@ -26,11 +26,10 @@ type PublisherConfig struct {
 	// Producer is a stable name, of at most 200 bytes, that extends deduplication across restarts
 	// of your program. If it is set, you must number each message with Message.Sequence. The broker
 	// enqueues each number only once. Do not use the row IDs of a database, which are not in the
-	// order of commits and repeat after a restore. For an outbox, use Message.IdempotencyKey.
+	// order of commits and repeat after a restore. For an outbox, use package outbox.
 	//
 	// If Producer is empty, the Publisher generates a name and numbers the messages itself. That
-	// prevents duplicates only for the lifetime of the Publisher. See
-	// docs/clients/go.md#publish-exactly-once-with-an-outbox.
+	// prevents duplicates only for the lifetime of the Publisher.
 	Producer string
 
 	// Epoch fences off older processes that use the same Producer. After the broker has seen an

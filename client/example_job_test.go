@@ -47,8 +47,8 @@ func ExampleJob() {
 	// true <nil>
 }
 
-// This example enqueues each row of a table only once, even if the program restarts and publishes it
-// again. Package outbox has a complete outbox for PostgreSQL and MySQL.
+// This example enqueues each row of a table only once, even if the program restarts and publishes
+// it again. Package outbox has a complete outbox for PostgreSQL and MySQL.
 func ExampleJob_EnqueueWith_outbox() {
 	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
 	defer stop()

@@ -25,7 +25,7 @@ func printWorkerText(w io.Writer, indent, text, stackTrace string, isCut bool) {
 	}
 }
 
-// shortenLines cuts the lines that would bury the rest of a job's history, such as a result in JSON.
+// shortenLines cuts the lines that would bury a job's history, such as a JSON result.
 func shortenLines(text string) (_ string, isShortened bool) {
 	const lineRunesMax = 500
 	lines := strings.Split(text, "\n")

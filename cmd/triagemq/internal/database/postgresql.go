@@ -64,7 +64,7 @@ func postgresqlConfig(u *urlParts) (_ *pgx.ConnConfig, schema string, _ error) {
 	if err != nil {
 		return nil, "", err
 	}
-	// PgBouncer's transaction mode can give each round trip another server. This mode needs only one.
+	// PgBouncer's transaction mode can give each round trip another server. This mode needs one.
 	conf.DefaultQueryExecMode = pgx.QueryExecModeExec
 	conf.ConnectTimeout = cmp.Or(conf.ConnectTimeout, connectTimeout)
 	conf.RuntimeParams["client_encoding"] = "UTF8"

@@ -17,8 +17,8 @@ type collector struct {
 	db      *sql.DB
 
 	mu sync.Mutex // guards oldestAt
-	// oldestAt is when the oldest row was inserted, or when the table was last seen empty. While the
-	// database cannot be read, rows may have been waiting since then.
+	// oldestAt is when the oldest row was inserted, or when the table was last seen empty. While
+	// the database cannot be read, rows may have been waiting since then.
 	oldestAt time.Time
 }
 

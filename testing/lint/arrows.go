@@ -44,7 +44,9 @@ var arrows = []arrow{
 	{From: "client/idempotency/redisstore", Ours: []string{"client"}, External: []string{"github.com/redis/go-redis/v9"}},
 	{From: "client/idempotency/sqlstore", Ours: []string{"client"}, External: []string{}, Tests: []string{"github.com/go-sql-driver/mysql", "github.com/jackc/pgx/v5/stdlib"}},
 	{From: "client/otel", Ours: []string{"client"}}, // a separate module, limited by its go.mod
-	{From: "client/outbox", Ours: []string{"client"}, External: []string{}, Tests: []string{"github.com/go-sql-driver/mysql", "github.com/jackc/pgx/v5"}},
+	{From: "client/outbox", Ours: []string{"client"}, External: []string{}, Tests: []string{
+		"github.com/go-sql-driver/mysql", "github.com/jackc/pgx/v5", "github.com/jackc/pgx/v5/stdlib", "github.com/rabbitmq/amqp091-go",
+	}},
 	{From: "client/idempotency", Ours: []string{"client"}, External: []string{}},
 	{From: "client", Ours: []string{"transport/wire", "fsm/content"}, External: []string{}},
 	{From: "docs/examples", Ours: []string{"client"}, External: []string{}, Tests: []string{"github.com/rabbitmq/amqp091-go"}},

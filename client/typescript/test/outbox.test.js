@@ -110,7 +110,7 @@ for (const [dialect, start, options] of [
       const { completion } = await app.enqueueBatch(many(20), summary.prepare(), { tx })
       await app.publish(placed, { n: 1 }, { tx })
       await select('COMMIT')
-      const result = ref.result()
+      const result = ref.result({ timeout: 120_000 })
       await assert.rejects(ref.status(), { name: 'JobNotFound', message: /relay/ })
 
       await work()
@@ -184,6 +184,8 @@ test('a lazy query runs, and statements are bounded', async () => {
   const large = job.prepare({ text: 'x'.repeat(600_000) })
   await withFunction().enqueueMany([large, large, large, large], { tx })
   assert.deepEqual(sizes.splice(0), [1, 1, 1, 1])
+  await withFunction().enqueueBatch(many(1), job.prepare(), { tx })
+  assert.deepEqual(sizes.splice(0), [1, 1])
   const slow = (...call) => new Promise(setImmediate).then(() => tx(...call))
   await withFunction().enqueueMany(many(1000), { tx: slow })
   assert.equal(Math.max(...sizes), 500)

@@ -195,3 +195,34 @@ func TestSchedulesCountAsPartialBytes(t *testing.T) {
 		t.Errorf("the connection has ended with %v, want a resource error", err)
 	}
 }
+
+func TestEachChangeOfAScheduleIsSaved(t *testing.T) {
+	a := newAsker(t)
+	save := func(fields string) { a.declareSchedules(`"a"`, `{"type":"a",`+fields+`}`, scheduleExchange, "[]") }
+	save(`"cron":"@daily"`)
+	save(`"cron":"@hourly"`)
+	a.wantSchedules("app:q:a @hourly {}")
+	save(`"cron":"@hourly","args":{"n":1}`)
+	a.wantSchedules(`app:q:a @hourly {"n":1}`)
+	save(`"cron":"@hourly","args":{"n":1},"priority":2`)
+	p, err := content.DecodeProperties(a.wantSchedules(`app:q:a @hourly {"n":1}`)[0].Properties)
+	if err != nil || p.Priority != 2 {
+		t.Errorf("the priority is %d (%v), want 2", p.Priority, err)
+	}
+	a.as("bob", ".*", ".*", ".*").declareSchedules(`"a"`, "", typeRefusal, "belongs to user 'guest'")
+}
+
+func TestScheduleThatAnOperatorHasRedirectedIsKept(t *testing.T) {
+	for _, to := range [][2]string{{"", "other"}, {"amq.topic", "q"}} {
+		a := newAsker(t)
+		_, err := a.node.Operate(t.Context(), func(ref command.Ref) command.Command {
+			c := &command.PutSchedule{Ref: ref, VHost: "/", Name: "app:q:a", Actor: "guest", Owner: "guest"}
+			c.Cron, c.Zone, c.Exchange, c.RoutingKey = "@daily", "UTC", to[0], to[1]
+			c.Properties = (&content.Properties{Has: content.HasType, Type: "a"}).Append(nil)
+			return c
+		})
+		must(t, err)
+		a.declareSchedules(`"a"`, "", scheduleExchange, "[]")
+		a.wantSchedules("app:q:a @daily ")
+	}
+}

@@ -57,7 +57,7 @@ export async function startPostgres() {
     return { tx: client, select }
   }
   const url = `postgresql://postgres@/postgres?host=${dir}`
-  return { config, connect, schema: schemaOf('postgresql'), stop, url }
+  return { connect, schema: schemaOf('postgresql'), stop, url }
 }
 
 export async function startMariaDB() {
@@ -77,5 +77,5 @@ export async function startMariaDB() {
     return { tx: connection, select }
   }
   const url = `mysql://root@/shop?socket=${socketPath}`
-  return { config, connect, schema: schemaOf('mysql'), stop, url }
+  return { connect, schema: schemaOf('mysql'), stop, url }
 }

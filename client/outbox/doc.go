@@ -7,8 +7,8 @@
 // # Why each job arrives once
 //
 // A relay first writes its producer ID and a sequence number into a row, then publishes the row
-// with them, and then deletes it. Whoever finds a numbered row may publish it again, because the
-// broker stores each number once. Two rules keep that true:
+// with them, and then deletes it. Any relay that finds a numbered row may publish it again, because
+// the broker stores each number once. Two rules keep that true:
 //
 //   - A relay never uses a number twice. It has a random ID and counts in memory, so a restore of
 //     the database cannot set its counter back.

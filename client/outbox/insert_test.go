@@ -197,10 +197,14 @@ func testTextLikeSQL(s *scene) {
 
 func testLargeRows(s *scene) {
 	s.declare(client.Queue{Name: s.queue})
+	largestBytes := insertBytesMax
+	if *isLong {
+		largestBytes = bodyBytesMax
+	}
 	body := func(sizeBytes int) []byte { return []byte(`{"a":"` + strings.Repeat("x", sizeBytes-8) + `"}`) }
 	messages := []client.Message{
 		{Key: s.queue, Type: "inline", Body: body(inlineBytesMax)},
-		{Key: s.queue, Type: "largest", Body: body(bodyBytesMax)},
+		{Key: s.queue, Type: "largest", Body: body(largestBytes)},
 		{Key: s.queue, Type: "separate", Body: body(inlineBytesMax), Headers: client.Headers{"h": "kept"}},
 	}
 	tx := s.begin()

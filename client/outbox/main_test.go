@@ -3,6 +3,7 @@ package outbox
 import (
 	"context"
 	"database/sql"
+	"flag"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -19,6 +20,8 @@ import (
 	"github.com/triagemq/triagemq/client/clienttest"
 	"github.com/triagemq/triagemq/testing/servers"
 )
+
+var isLong = flag.Bool("long", false, "use the largest rows and backlogs, as the nightly suite does")
 
 // scenarios run on each database. Most call Relay.sweep themselves, and move the times in the table
 // instead of waiting.

@@ -120,6 +120,14 @@ func testFullQueue(s *scene) {
 	s.insert(s.queue, "x", "y", "z")
 	s.drain()
 	s.expectOnlyQueueHeld(s.queue, "full", func() { s.expectJobs(s.queue, "x", "y", "z") })
+
+	// A job that would fit is not sent after the queue has refused an earlier one.
+	s.declare(client.Queue{Name: "narrow", Arguments: client.Headers{"x-max-length-bytes": 100, "x-overflow": "reject-publish"}})
+	s.exec("INSERT INTO $table (queue, type, body) VALUES ('narrow', 'large', ?)", `{"a":"`+strings.Repeat("x", 200)+`"}`)
+	s.numberRows("another", 0)
+	s.insert("narrow", "small")
+	check(s.T, s.relay.publishNew(s.Context(), must(s.relay.store.newRows(s.Context(), nil))(s.T)))
+	s.expectRows("large refused", "small refused")
 }
 
 // One permission covers the jobs of all queues, so it is the events that are forbidden here.
@@ -179,6 +187,9 @@ func testRefusedMember(s *scene) {
 
 // Failed rows do not hold up their queue, so any number of them can later be refused.
 func testManyRefusedRows(s *scene) {
+	if !*isLong {
+		s.Skip("needs -long")
+	}
 	s.declare(client.Queue{Name: s.queue})
 	s.fill(s.queue, outstandingRowsMax+10)
 	s.exec("UPDATE $table SET state = 'refused', producer = 'many', seq = id")

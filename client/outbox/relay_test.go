@@ -23,13 +23,17 @@ func testLateCommit(s *scene) {
 	s.drain()
 	s.expectJobs(s.queue, "early", "early", "early")
 
-	s.fill(s.queue, windowNumbers+1)
+	between := 10
+	if *isLong {
+		between += windowNumbers
+	}
+	s.fill(s.queue, between)
 	must(late.Exec(insert, s.queue, "late"))(s.T)
 	s.drain()
-	s.expectCount(s.queue, windowNumbers+1)
+	s.expectCount(s.queue, between)
 	check(s.T, late.Commit())
 	s.drain()
-	s.expectCount(s.queue, windowNumbers+1+5)
+	s.expectCount(s.queue, between+5)
 	s.expectRows("refused refused", "refused refused", "refused refused")
 }
 
@@ -100,6 +104,13 @@ func testOverlappingRelays(s *scene) {
 	check(s.T, s.relay.publishNew(s.Context(), page))
 	check(s.T, s.newRelay(s.client).publish(s.Context(), theirs))
 	s.expectJobs(s.queue, "a", "b", "c")
+
+	for _, producer := range []string{"p", "q", "r"} { // Their numbers are equal.
+		s.insert(s.queue, producer)
+		s.numberRows(producer, 0)
+	}
+	s.retry()
+	s.expectJobs(s.queue, "p", "q", "r")
 	s.expectRows()
 }
 
@@ -125,7 +136,8 @@ func testRowSetAsideKeepsItsNumber(s *scene) {
 	s.exec("UPDATE $table SET retry_at = " + s.table.after(time.Hour))
 	s.declare(client.Queue{Name: s.queue})
 	s.publishWithoutSaving(must(s.relay.store.outstandingRows(s.Context(), []string{s.queue}, 1))(s.T))
-	s.fill("busy", windowNumbers)
+	s.relay.numbers.last += windowNumbers - 2 // as if it had published that many rows
+	s.insert("busy", "a", "b")
 	s.drain()
 	s.retry()
 	s.expectJobs(s.queue, "once")
@@ -133,7 +145,8 @@ func testRowSetAsideKeepsItsNumber(s *scene) {
 
 	// With nothing left behind, the relay keeps its ID, because the broker must remember each one.
 	producer := s.relay.numbers.producer
-	s.fill("busy", windowNumbers+pageRows)
+	s.relay.numbers.last += windowNumbers
+	s.insert("busy", "c")
 	s.drain()
 	expectEqual(s.T, "the producer", s.relay.numbers.producer, producer)
 }
@@ -161,6 +174,10 @@ func testRun(s *scene) {
 	if err := relay.Run(s.Context()); !errors.Is(err, client.ErrClosed) {
 		s.Errorf("Run returned %v with a closed client", err)
 	}
+	// An outage says nothing about a row, even if it begins before the question about the queue.
+	s.exec("UPDATE $table SET retry_at = NULL")
+	_, err := s.newRelay(c).sweep(s.Context())
+	expectFailure(s.T, err, "closed")
 	s.expectRows("b sending")
 }
 

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -92,6 +93,7 @@ func (st *store) newRows(ctx context.Context, after *string) ([]*row, error) {
 // number gives the rows the numbers after last, unless another relay has numbered them.
 func (st *store) number(ctx context.Context, ids []int64, producer string, last int64) (count int64, err error) {
 	s := st.begin()
+	slices.Sort(ids)
 	// The function hides the state from the planner, which would otherwise scan a backlog by it.
 	text := "UPDATE " + st.using("PRIMARY") + " SET state = 'sending', error = NULL, retry_at = " + st.after(takeoverDelay) +
 		", producer = " + s.param(producer) + ", seq = " + s.positionAmong(ids) + " + " + s.param(last) + st.choose("::bigint", "") +

@@ -1,18 +1,19 @@
 package outbox
 
 import (
-	"flag"
 	"strconv"
 	"time"
 
 	"github.com/triagemq/triagemq/client"
 )
 
-var backlogRows = flag.Int("backlog", 25_000, "the number of rows with which the query plans are checked")
-
 // testPlans counts the rows and index entries that the database reads for a sweep. The count must
 // depend neither on the backlog, nor on the rows that were deleted, nor on the statistics.
 func testPlans(s *scene) {
+	if !*isLong {
+		s.Skip("needs -long")
+	}
+	const backlogRows = 100_000
 	s.db.SetMaxOpenConns(1) // The counters belong to the connection.
 	s.declare(client.Queue{Name: s.queue})
 	analyze := func() {
@@ -35,9 +36,9 @@ func testPlans(s *scene) {
 	s.declare(client.Queue{Name: "a"})
 	s.exec("ALTER TABLE $table " + s.table.choose("SET (autovacuum_enabled = false)", "STATS_AUTO_RECALC = 0"))
 	analyze()
-	s.fill(s.queue, *backlogRows)
+	s.fill(s.queue, backlogRows)
 	expectCheapSweep("with the statistics of an empty table", 1)
-	for range *backlogRows / pageRows / 2 {
+	for range backlogRows / pageRows / 2 {
 		must(s.relay.sweep(s.Context()))(s.T)
 	}
 	must(s.table.OldestAge(s.Context(), s.db))(s.T) // PostgreSQL visits each deleted entry once.

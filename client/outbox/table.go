@@ -138,12 +138,13 @@ func (s *statement) isAmong(column string, numbers []int64) string {
 	return column + " = ANY (" + s.array(numbers) + ")"
 }
 
-// positionAmong returns an expression for the position of a row's ID in a list, starting at 1.
+// positionAmong returns an expression for the position of a row's ID in a sorted list, from 1 on.
+// Unlike array_position, width_bucket uses a binary search.
 func (s *statement) positionAmong(ids []int64) string {
 	if s.Dialect == MySQL {
 		return "field(id, " + join(ids) + ")"
 	}
-	return "array_position(" + s.array(ids) + ", id)"
+	return "width_bucket(id, " + s.array(ids) + ")"
 }
 
 // array passes numbers as a text, which every driver for PostgreSQL supports. The subquery makes

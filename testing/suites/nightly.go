@@ -29,7 +29,7 @@ func Nightly() []Suite {
 		inGroup("library", librarySuites()...),
 		inGroup("outbox", Suite{Name: "outbox", NeedsServer: true, Tests: []GoTest{
 			{Packages: "testing/outbox", Tag: "ha", Run: "^TestHA", Timeout: 30 * time.Minute, Resume: ByTest},
-			{Packages: "client/outbox", Run: "^Test(PostgreSQL|MariaDB)$", Subtests: "^plans$", Timeout: 30 * time.Minute, Flags: []string{"-backlog=300000"}},
+			{Packages: "client/outbox", Timeout: 30 * time.Minute, Flags: []string{"-long"}},
 		}}),
 		inGroup("root", rootSuites()...),
 		inGroup("chaos", chaosSuites()...),

@@ -97,8 +97,8 @@ func TestInvalidURLsAreExplainedWithoutTheirPassword(t *testing.T) {
 		"mariadb+pymysql://u:SECRET@db/shop?ssl-cert=missing":   "client's certificate",
 	} {
 		_, err := Parse(url)
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "SECRET") {
-			t.Errorf("Parse(%q) = %v, want %q and no password", url, err, want)
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "SECRET") || strings.Contains(err.Error(), "dbname") {
+			t.Errorf("Parse(%q) = %v, want %q and nothing else of the URL", url, err, want)
 		}
 	}
 }

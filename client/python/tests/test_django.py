@@ -15,11 +15,21 @@ from django.core.exceptions import ImproperlyConfigured
 from django.core.management import CommandError, call_command
 from django.db import connection, connections, transaction
 from django.tasks import signals, task_backends
-from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
+from django.tasks.exceptions import TaskResultDoesNotExist
 from django.test import override_settings
 from worker_process import environment, read_until, worker_process
 
-from triagemq import App, Canceled, Error, InvalidJob, JobFailed, Refused, Reject, Snooze
+from triagemq import (
+    App,
+    Canceled,
+    ConfigurationError,
+    Error,
+    InvalidJob,
+    JobFailed,
+    Refused,
+    Reject,
+    Snooze,
+)
 from triagemq.django import get_app
 from triagemq.testing import Recorder, connect, run_worker
 
@@ -90,20 +100,24 @@ def test_a_task_becomes_a_job(tasks, recorder):
     first, second = recorder.enqueued
     assert (first.type, first.queue, first.id) == ("store.tasks.add", "mail", result.id)
     assert (first.args, first.options["run_at"]) == ({"a": 1, "b": 2}, when)
-    assert (first.priority, second.priority) == (0, 100)
+    assert (first.priority, second.priority) == (100, 200)
     assert (result.status, result.args, result.kwargs) == ("READY", [1], {"b": 2})
     assert result.enqueued_at is not None
 
 
-def test_tasks_jobs_and_events_have_one_scale_of_priorities(tasks, queries, recorder):
+def test_tasks_and_jobs_have_one_scale_of_priorities(tasks, queries, recorder):
     tasks.add.enqueue(1)
     queries.plain.enqueue()
-    get_app().event("sold").publish()
     tasks.add.using(priority=7).enqueue(1)
     queries.plain.using(priority=7).enqueue()
-    assert [job.priority for job in recorder.enqueued] == [0, 0, 0, 7, 7]
-    with pytest.raises(InvalidTask, match="from 0 to 100"):
-        tasks.add.using(priority=-1)
+    tasks.add.using(priority=-100).enqueue(1)
+    get_app().enqueue_batch([queries.plain.prepare()], then=queries.plain.prepare())
+    get_app().remote("elsewhere", queue="without-tasks").enqueue()
+    assert [job.priority for job in recorder.enqueued] == [100, 100, 107, 107, 0, 100, 100, 0]
+    with pytest.raises(InvalidJob, match="is 155"):
+        queries.plain.using(priority=156).enqueue()
+    with pytest.raises(ConfigurationError, match="subscribe in another"):
+        get_app().event("sold").subscribe(queue="default")
 
 
 def test_a_naive_time_is_in_the_projects_zone(tasks, recorder):

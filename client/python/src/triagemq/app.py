@@ -47,6 +47,8 @@ class App:
         """The `tx` of the jobs that have none. The back end for Django sets it."""
         self.queues: dict[str, Queue] = {}
         self.middleware: list[Middleware] = []
+        self.priority_offsets: dict[str, int] = {}
+        """What is added to the priority of each job, by queue. Django's back end sets it."""
         self.cluster = Cluster(url, token, ssl_context)
         self.sender: Sender = Client(self.cluster, self.queues)
         weakref.finalize(self, self.sender.close)  # This also runs when the interpreter exits.

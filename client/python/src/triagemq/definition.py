@@ -8,7 +8,7 @@ import inspect
 from collections.abc import Callable, Coroutine, Mapping
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, Self, TypeVar, Unpack, overload
 
-from .errors import InvalidJob
+from .errors import ConfigurationError, InvalidJob
 from .handler import Handler, HandlerOptions
 from .job import Job
 from .prepared import EventOptions, Options, PreparedJob, prepare, select_options
@@ -71,7 +71,12 @@ class JobDefinition(Generic[P, R]):
                 raise TypeError("the arguments of a remote job must have names")
         except TypeError as error:
             raise InvalidJob(f"cannot enqueue {self.name!r}: {error}") from None
-        return prepare(self.name, arguments, self._options)
+        job = prepare(self.name, arguments, self._options)
+        if offset := self.app.priority_offsets.get(job.queue):
+            if job.priority + offset > 255:
+                raise InvalidJob(f"the highest priority in queue {job.queue!r} is {255 - offset}")
+            job.priority += offset
+        return job
 
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> JobRef[R]:
         """Stores a job exactly once, or raises Refused, NotSent or Unknown."""
@@ -115,6 +120,10 @@ class Event:
 
     def subscribe(self, *, queue: str, **options: Unpack[HandlerOptions]) -> Decorator:
         """Makes a function the handler of this event in a queue."""
+        if queue in self.app.priority_offsets:
+            raise ConfigurationError(
+                f"events would rank below all tasks in queue {queue!r}, so subscribe in another one"
+            )
         decorator = self.app.job(self.name, queue=queue, **options)
 
         def subscribe(function: Any) -> Any:

@@ -215,6 +215,6 @@ def _with_options(job: PreparedJob, **options: Any) -> PreparedJob:
         if option in job.options:
             raise InvalidJob(f"job {job.type!r} must not have the option {option} of its own")
     changed = prepare(job.type, {}, {**job.options, **options, "id": job.id})
-    changed.body = job.body
+    changed.body, changed.priority = job.body, job.priority
     changed.headers = job.headers | changed.headers
     return changed

@@ -16,7 +16,8 @@ from django.tasks import (
     task_backends,
 )
 from django.tasks.backends.base import BaseTaskBackend
-from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
+from django.tasks.base import TASK_MIN_PRIORITY
+from django.tasks.exceptions import TaskResultDoesNotExist
 from django.tasks.signals import task_enqueued
 from django.utils import timezone
 from django.utils.connection import ConnectionProxy
@@ -67,9 +68,6 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
 
     def validate_task(self, task: Task) -> None:
         super().validate_task(task)
-        # Events and other programs' jobs have the priority 0. Shifting the scale would starve them.
-        if task.priority < 0:
-            raise InvalidTask("priority must be from 0 to 100; give the other tasks a higher one")
         if task.module_path not in self._tasks:
             self._add_handler(task)  # Django validates every Task that is created.
 
@@ -98,10 +96,10 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
         run_at = task.run_after
         if run_at is not None and timezone.is_naive(run_at):  # USE_TZ is off.
             run_at = timezone.make_aware(run_at, timezone.get_default_timezone())
-        priority = int(task.priority)
-        definition = self.app.remote(task.module_path, queue=task.queue_name, priority=priority)
+        definition = self.app.remote(task.module_path, queue=task.queue_name)
         arguments = conversion.name_arguments(task, result.args, result.kwargs)
         job = definition.using(run_at=run_at).prepare(**arguments)
+        job.priority += int(task.priority)
         conversion.update(result, id=job.id)
         database = _database(self.options, "on_commit")
         if database and connections[database].in_atomic_block:
@@ -204,6 +202,8 @@ def _share(alias: str, params: dict[str, Any]) -> tuple[App, dict[str, Task]]:
                 return app, declared
         app = App(**{name: options[name] for name in options.keys() & _APP_OPTIONS})
         app.use(DatabaseConnections())
+        # The broker has no negative priorities, so the scale of these queues is shifted.
+        app.priority_offsets = dict.fromkeys(params.get("QUEUES", ["default"]), -TASK_MIN_PRIORITY)
         if database := _database(options, "outbox"):
             app.default_tx = ConnectionProxy(connections, database)  # Each thread has its own.
         declared = {}

@@ -106,6 +106,9 @@ func (s *Server) Serve() {
 // Addr returns the address of the first listener.
 func (s *Server) Addr() net.Addr { return s.listeners[0].Addr() }
 
+// LastAddr returns the address of the listener that was bound last.
+func (s *Server) LastAddr() net.Addr { return s.listeners[len(s.listeners)-1].Addr() }
+
 // Close stops accepting, closes every connection with code 320, and waits for all goroutines.
 // Clients have until ctx ends, and at most Config.StopTimeout, to answer and close their sockets.
 func (s *Server) Close(ctx context.Context) {

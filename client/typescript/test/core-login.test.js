@@ -40,20 +40,13 @@ function issueToken(rights, exp = Date.now() / 1000 + 3600) {
   return `${text}.${sign(null, Buffer.from(text), keys.privateKey).toString('base64url')}`
 }
 
-// The node reports the ports that it has chosen, except for this one.
-const placeholder = createServer()
-await once(placeholder.listen(0, '127.0.0.1'), 'listening')
-const secure = `127.0.0.1:${placeholder.address().port}`
-await once(placeholder.close(), 'close')
-
 const tls = { ca: certificate('server').cert, ...certificate('client') }
 // The grace keeps a slow machine from losing a connection before its token is renewed.
 const oauth = `[[oauth]]\nissuer = "${issuer}"\naudience = "triagemq"\nexpiry-grace = "10m"\n`
 writeFileSync(path('config.toml'), oauth)
 const server = spawn(process.env.TRIAGEMQ_BINARY ?? 'triagemq', [
   'server',
-  `--amqps-addr=${secure}`,
-  ...['amqp', 'http', 'peer', 'gossip'].map((name) => `--${name}-addr=127.0.0.1:0`),
+  ...['amqp', 'amqps', 'http', 'peer', 'gossip'].map((name) => `--${name}-addr=127.0.0.1:0`),
   ...['heartbeat', 'election', 'lease'].map((name) => `--${name}-timeout=50ms`),
   ...[`--data-dir=${path('data')}`, '--log-format=json', `--tls-ca=${path('client.pem')}`],
   ...[`--tls-cert=${path('server.pem')}`, `--tls-key=${path('server.key')}`],
@@ -69,7 +62,7 @@ server.stderr.on('data', (chunk) => {
   serverLog += chunk
 })
 const addressOf = (name) => until(() => RegExp(`"${name}":"([\\d.:]+)"`).exec(serverLog)?.[1])
-const [plain, http] = await Promise.all(['amqp', 'http'].map(addressOf))
+const [plain, secure, http] = await Promise.all(['amqp', 'amqps', 'http'].map(addressOf))
 const api = managementOf(`http://${http}`)
 await until(() => api('GET', 'overview').catch(() => undefined))
 await api('PUT', 'users/client', { password: 'unused', tags: '' })

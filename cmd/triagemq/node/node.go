@@ -142,6 +142,7 @@ func Open(cfg Config) (n *Node, err error) {
 		if err = n.amqp.Bind(cfg.AMQPSAddr, n.certs.amqpsConfig()); err != nil {
 			return n, fmt.Errorf("--amqps-addr: %w", err)
 		}
+		n.cfg.AMQPSAddr = withPort(cfg.AMQPSAddr, n.amqp.LastAddr().String())
 	}
 	if err = n.openSQS(); err != nil {
 		return n, err

@@ -2,9 +2,11 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/triagemq/triagemq/client"
 	"github.com/triagemq/triagemq/client/clienttest"
@@ -123,14 +125,11 @@ func TestStackTraceAndTraceIDOfAFailedCommand(t *testing.T) {
 func TestOverviewsShowOnlyTheSummaryOfAnError(t *testing.T) {
 	b, c := brokerWith(t, "emails")
 	s := &jobScene{deadScene{t, b.HTTP}, c}
-	s.call("PUT", "policies/%2F/slow", `{"pattern":"^emails$","definition":{"delayed-retry-type":"all","delayed-retry-min":3600000}}`)
-	publishWith(t, b, nil, "bad\ngood\n", "emails")
-	runAt(t, b, nil, io.Discard, "consume", "emails", "--count", "1", "--prefetch", "1", "--exec",
-		`grep -q good || { printf 'in main\nboom\n' >&2; exit 1; }`)
+	s.attempt("later", client.RetryAfter(time.Hour, errors.New("boom\nin main")))
 	for _, command := range []string{"queue list", "queue show emails"} {
 		var out strings.Builder
 		runAt(t, b, nil, &out, strings.Fields(command)...)
-		if !strings.Contains(out.String(), "boom (exit status 1)\n") || strings.Contains(out.String(), "in main") {
+		if !strings.Contains(out.String(), "boom\n") || strings.Contains(out.String(), "in main") {
 			t.Errorf("%s does not print just the summary of the error:\n%s", command, &out)
 		}
 	}

@@ -72,7 +72,7 @@ type Relay struct {
 	producer  string // of publisher
 	retriedAt time.Time
 	loggedAt  map[string]time.Time // by the message of the log line
-	// knownQueues get jobs without options at once. The relay first asks the broker about any other.
+	// knownQueues get jobs without options at once. The relay first asks about any other.
 	knownQueues map[string]bool
 
 	mu      sync.Mutex // guards the fields below

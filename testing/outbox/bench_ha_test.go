@@ -5,7 +5,6 @@ package outbox
 import (
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"regexp"
 	"slices"
@@ -79,8 +78,9 @@ func (b *bench) measureWait() (median, longest time.Duration) {
 		}
 	}()
 	var commits []time.Time
+	pace := time.Tick(23 * time.Millisecond) // The commits fall on all phases of the polling.
 	for range count {
-		time.Sleep(rand.N(50 * time.Millisecond))
+		<-pace
 		must(b.db.Exec(b.db.marks(insert), queue, body))(b)
 		commits = append(commits, time.Now())
 	}

@@ -87,14 +87,15 @@ func (r *run) startRelay() *relay {
 
 // write runs one transaction after another until ctx is done.
 func (r *run) write(ctx context.Context, writer int) {
-	for next := (entry{Writer: writer}); ctx.Err() == nil; time.Sleep(rand.N(20 * time.Millisecond)) {
-		if r.transact(&next) != nil {
+	pace := time.Tick(10 * time.Millisecond)
+	for next := (entry{Writer: writer}); ctx.Err() == nil; <-pace {
+		if r.transact(&next, pace) != nil {
 			r.errors.Add(1)
 		}
 	}
 }
 
-func (r *run) transact(next *entry) error {
+func (r *run) transact(next *entry, pace <-chan time.Time) error {
 	tx, err := r.db.Begin()
 	if err != nil {
 		return err
@@ -111,7 +112,9 @@ func (r *run) transact(next *entry) error {
 		}
 	}
 	if rand.IntN(50) == 0 { // This transaction ends after many that have higher IDs.
-		time.Sleep(rand.N(time.Second))
+		for range rand.IntN(100) {
+			<-pace
+		}
 	}
 	if rand.IntN(5) == 0 {
 		r.rollbacks.Add(1)
@@ -126,13 +129,7 @@ func (r *run) transact(next *entry) error {
 
 // awaitProgress waits for more commits, and then until the rows that exist now have been published.
 func (r *run) awaitProgress() {
-	goal := r.commits.Load() + 50
-	eventually(r.T, func() error {
-		if r.commits.Load() < goal {
-			return fmt.Errorf("the writers are stuck, and have had %d errors", r.errors.Load())
-		}
-		return nil
-	})
+	r.awaitCommits()
 	began := time.Now()
 	eventually(r.T, func() error {
 		for _, relay := range r.relays {
@@ -171,7 +168,7 @@ func (r *run) killRelays() {
 func (r *run) stallLeader(fault func()) {
 	leader := must(r.cluster.AwaitLeader(within(r.T)))(r.T)
 	leader.Pause()
-	time.Sleep(200 * time.Millisecond)
+	r.awaitCommits()
 	fault()
 	leader.Resume()
 }
@@ -198,7 +195,7 @@ func (r *run) loseConfirms() {
 			relay.signal(syscall.SIGSTOP)
 		}
 	})
-	time.Sleep(200 * time.Millisecond)
+	r.awaitCommits()
 	for i, relay := range r.relays {
 		relay.kill()
 		r.relays[i] = r.startRelay()
@@ -259,4 +256,14 @@ func (r *run) compare(queue string) {
 		}
 	}
 	r.Logf("queue %s has %d jobs", queue, count)
+}
+
+func (r *run) awaitCommits() {
+	goal := r.commits.Load() + 50
+	eventually(r.T, func() error {
+		if r.commits.Load() < goal {
+			return fmt.Errorf("the writers are stuck, and have had %d errors", r.errors.Load())
+		}
+		return nil
+	})
 }

@@ -155,7 +155,7 @@ func batchJSON(b *fsm.BatchView) schema.Batch {
 	return schema.Batch{
 		Name: b.Name, VHost: b.VHost, State: batchState(b), Outcome: b.Outcome.String(),
 		Total: b.Total(), Pending: b.Pending, Succeeded: b.Succeeded, Failed: b.Failed, Canceled: b.Canceled,
-		DeadLetters: b.Dead, Late: b.Late, Repeated: b.Repeated, LastError: b.LastError,
+		DeadLetters: b.Dead, Late: b.Late, Repeated: b.Repeated, LastError: fsm.ErrorSummary(b.LastError),
 		CreatedBy: b.Creator.Name, MemberQueue: b.MemberQueue, CompletionQueue: b.JobQueue, AwaitReplay: b.AwaitReplay,
 		CreatedAt: timeOrZero(b.CreatedMillis), ChangedAt: timeOrZero(b.ChangedMillis), SealedAt: timeOrZero(b.SealedMillis),
 		TimeoutAt: timeOrZero(b.TimeoutMillis), EndedAt: timeOrZero(b.EndedMillis),

@@ -324,7 +324,7 @@ func appendJobFields(o object, q *fsm.QueueDetail, now time.Time) object {
 		{"waiting_in", places},
 		{"oldest_ready_age", ageSecondsAt(now, q.OldestReadyMillis)},
 		{"oldest_unacked_age", ageSecondsAt(now, q.OldestHeldMillis)},
-		{"last_error", orNull(q.Failure)},
+		{"last_error", orNull(fsm.ErrorSummary(q.Failure))},
 	}...)
 }
 

@@ -113,6 +113,15 @@ func testTimesCountFromInsert(s *scene) {
 	if left > time.Hour || left < time.Hour/2 {
 		s.Errorf("the job expires in %v, want just under an hour", left)
 	}
+
+	s.enqueue(s.queue, "expired", client.JobOptions{Expiry: time.Hour})
+	s.enqueue(s.queue, "next", client.JobOptions{})
+	s.exec("UPDATE $table SET created_at = " + s.table.after(-2*time.Hour))
+	s.onChannel(func(ch *amqp.Channel) {
+		idleWorker := must(ch.Consume(s.queue, "", true, false, false, false, nil))(s.T)
+		s.drain()
+		expectEqual(s.T, "the first job that runs", (<-idleWorker).Type, "next")
+	})
 }
 
 func testManyJobs(s *scene) {

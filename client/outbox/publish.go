@@ -179,6 +179,8 @@ func (p *publishPass) applyQueueOptions(ctx context.Context, row *row, m *client
 		return errors.New("a completion job would hold up the later jobs of its queue, which is ordered")
 	case row.key != "" && q.KeyHeader == "":
 		return errors.New("the job has a key, but its queue does not take keys from a header")
+	case row.key != "" && m.Headers[q.KeyHeader] != nil && m.Headers[q.KeyHeader] != row.key:
+		return fmt.Errorf("job_key differs from the header %q, from which the queue takes its keys", q.KeyHeader)
 	case row.key != "":
 		m.Headers[q.KeyHeader] = row.key
 	}

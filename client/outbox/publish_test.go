@@ -30,6 +30,7 @@ func testMalformedRows(s *scene) {
 		{"headers", `{"x-run-in": true}`, "x-run-in"},
 		{"headers", `{"x-run-in": 9223372036854775807}`, ""},
 		{"priority", "200", "max-priority"},
+		{"expiry_ms", "9223372036854775807", "more than ten years"},
 		{"job_key", "acme", "does not take keys"},
 	}
 	var kinds, states []string
@@ -49,7 +50,7 @@ func testMalformedRows(s *scene) {
 		s.expectError(kinds[i], fault.want)
 	}
 
-	s.exec("UPDATE $table SET queue = ?, body = '{}', message_id = NULL, headers = NULL, priority = 0, job_key = NULL", s.queue)
+	s.exec("UPDATE $table SET queue = ?, body = '{}', message_id = NULL, headers = NULL, priority = 0, job_key = NULL, expiry_ms = NULL", s.queue)
 	s.retry()
 	s.expectJobs(s.queue, kinds...)
 	s.expectRows()
@@ -164,6 +165,10 @@ func testFullKey(s *scene) {
 	s.expectJobs(s.queue, "a1", "b1", "c1")
 	s.retry()
 	s.expectJobs(s.queue, "a2")
+	header := must(s.client.JobQueue(s.Context(), s.queue))(s.T).KeyHeader
+	s.exec("INSERT INTO $table (queue, type, job_key, headers) VALUES (?, 'two keys', 'a', ?)", s.queue, `{"`+header+`": "b"}`)
+	s.drain()
+	s.expectError("two keys", "job_key differs")
 }
 
 func testRefusedMember(s *scene) {

@@ -36,7 +36,8 @@ const (
 	// A row whose body and headers exceed rowBytesMax is not read.
 	rowBytesMax = bodyBytesMax + 1<<20
 	// Larger bodies and headers are read one row at a time.
-	inlineBytesMax = 8 << 10
+	inlineBytesMax  = 8 << 10
+	expiryMillisMax = 10 * 365 * 24 * 60 * 60 * 1000
 	// Longer durations are cut to this, so that they cannot overflow. The broker refuses it.
 	durationMillisMax = 100 * 365 * 24 * 60 * 60 * 1000
 )
@@ -111,16 +112,23 @@ func (r *row) message() (client.Message, error) {
 	if r.queue == Events {
 		m.Exchange, m.Key, m.Optional = Events, r.kind, true
 	}
-	if r.expiryMillis > 0 {
-		// A job that has expired in the table is still sent, so that the broker records its end.
-		m.Expiry = millis(max(r.expiryMillis-r.ageMillis, 1))
-	}
 	var err error
 	if m.Headers, err = decodeHeaders(r.headers); err != nil {
 		return m, err
 	}
 	moveOptions(&m)
 	m.RunIn = max(m.RunIn-millis(r.ageMillis), 0)
+	switch leftMillis := r.expiryMillis - r.ageMillis; {
+	case r.expiryMillis == 0:
+	case r.expiryMillis > expiryMillisMax:
+		return m, errors.New("expiry_ms is more than ten years")
+	case leftMillis > 0:
+		m.Expiry = millis(leftMillis)
+	default:
+		// The job has expired in the table. It is still sent, so that the broker records its end.
+		// The delay keeps an idle worker from getting it first.
+		m.Expiry, m.RunIn = time.Millisecond, max(m.RunIn, time.Minute)
+	}
 	if m.ID == "" {
 		m.ID = m.IdempotencyKey // The client generates an ID from the number if this is empty too.
 	}

@@ -6,19 +6,20 @@
 //
 // # Why each job arrives once
 //
-// A relay first writes its producer ID and a sequence number into a row, then publishes the row
-// with them, and then deletes it. Any relay that finds a numbered row may publish it again, because
-// the broker stores each number once. Two rules keep that true:
+// Each relay has a random producer ID. It first writes that ID and a sequence number into a row,
+// then publishes the row with them, and then deletes it. Any relay may publish a numbered row
+// again, because the broker stores only one message for each producer ID and number. Two rules keep
+// that true:
 //
-//   - A relay never uses a number twice. It has a random ID and counts in memory, so a restore of
-//     the database cannot set its counter back.
-//   - A row keeps its number, and the broker can check a number only within a window below the
-//     producer's highest one. A relay therefore takes a new ID before any row that it has numbered
-//     could fall out of that window (see numbering.go).
+//   - A relay never uses a number twice. It counts in memory, so a restore of the database cannot
+//     set its counter back.
+//   - A row keeps its number, and the broker recognizes only the latest 4,096 numbers of a producer
+//     ID. A relay therefore takes a new ID before the number of any of its rows could become too
+//     old (see numbering.go).
 //
-// Every statement is a transaction of its own, and no relay holds a lock or a session's state.
-// Relays that overlap or freeze therefore neither block each other nor cause duplicates, and a
-// pooler can give each statement another connection.
+// Every statement is a transaction of its own, and a relay keeps no locks or other state in its
+// database session. Relays that overlap or freeze therefore neither block each other nor cause
+// duplicates, and a connection pooler can run each statement on a different connection.
 //
-// Run has no goroutines of its own. Start reading at Relay.sweep.
+// [Relay.Run] starts no goroutines. Start reading at Relay.sweep.
 package outbox

@@ -126,10 +126,10 @@ func printOutboxSchema(in *Invocation) error {
 		return err
 	}
 	schema, err := table.Schema()
-	if err == nil {
-		_, err = fmt.Fprint(in.Stdout, schema)
+	if err != nil {
+		return err
 	}
-	return err
+	return printLines(in, strings.Split(strings.TrimSuffix(schema, "\n"), "\n"))
 }
 
 func runRelay(in *Invocation) (err error) {

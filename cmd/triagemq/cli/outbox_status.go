@@ -110,7 +110,7 @@ func (s *outboxStatus) print(w io.Writer) {
 	}
 	table.Print(w)
 	for _, advice := range s.Advice {
-		fmt.Fprintln(w)
+		output.Println(w)
 		output.PrintIndented(w, "", "", advice)
 	}
 }

@@ -2,7 +2,7 @@ package relay
 
 import (
 	"context"
-	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"sync"
@@ -50,7 +50,7 @@ func (c check) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, reason, http.StatusServiceUnavailable)
 		return
 	}
-	fmt.Fprintln(w, "ok")
+	io.WriteString(w, "ok\n")
 }
 
 // whyNotLive ignores outages, which a restart would not fix.

@@ -201,9 +201,6 @@ type JobRecords struct {
 	KeepMillis int64  `json:"keep_millis"` // 0 unless the virtual host itself keeps records
 	Bodies     bool   `json:"bodies"`
 	MaxBytes   int64  `json:"max_bytes"` // 0 means the default
-	// RecordingQueues counts the queues whose argument x-job-records keeps records for a day if
-	// KeepMillis is 0.
-	RecordingQueues int `json:"recording_queues"`
 
 	LimitBytes    int64     `json:"limit_bytes"` // the effective limit, which a quota can lower
 	Bytes         int64     `json:"bytes"`
@@ -217,6 +214,10 @@ type JobRecords struct {
 	// The last of them expires at EarlierUntil. The fields are zero if there are no such records.
 	EarlierKeepMillis int64     `json:"earlier_keep_millis"`
 	EarlierUntil      time.Time `json:"earlier_until" api:"null"`
+
+	// RecordingQueues counts the queues whose argument x-job-records keeps records for a day if
+	// KeepMillis is 0.
+	RecordingQueues int `json:"recording_queues"`
 }
 
 // JobRecordLoss is the part of a dry run that says what a change would do to existing job records.

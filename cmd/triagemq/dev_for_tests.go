@@ -12,7 +12,7 @@ import (
 // This file implements --for-tests, with which the fixtures of the job libraries start a cluster.
 
 // The ports come from blocks above the range from which Linux takes the ports of outgoing
-// connections. Whoever listens on the first port of a block owns the block, so two commands that
+// connections. A command reserves a block by listening on its first port, so two commands that
 // start at the same time cannot choose the same ports.
 const (
 	testPortsFirst     = 61000

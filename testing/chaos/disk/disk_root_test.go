@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -90,6 +91,30 @@ func TestRootLosesWhatWasNotFsynced(t *testing.T) {
 	}
 	if entries := must(os.ReadDir(d.Path()))(t); len(entries) != 1 {
 		t.Errorf("directory entries after the power loss = %v, want only the synced file", entries)
+	}
+}
+
+// TestRootCachedNames checks that the names in the kernel's cache follow hard links and do not
+// outlast a power loss.
+func TestRootCachedNames(t *testing.T) {
+	d := open(t, Strict, 1<<30)
+	dir := filepath.Join(d.Path(), "d")
+	a, b, c := filepath.Join(dir, "a"), filepath.Join(dir, "b"), filepath.Join(dir, "c")
+	check(t, os.Mkdir(dir, 0o700))
+	f := must(os.Create(a))(t)
+	must(f.WriteString("durable"))(t)
+	check(t, errors.Join(f.Sync(), f.Close(), syncPath(dir), syncPath(d.Path())))
+	check(t, os.Link(a, b))
+	check(t, os.Remove(a))
+	check(t, os.Link(b, c)) // The kernel refuses this if it counts no link to the file.
+	check(t, os.WriteFile(c, []byte("lost"), 0o600))
+
+	check(t, d.LosePower(nil))
+	if _, err := os.Stat(c); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("Stat() of an unsynced link after the power loss = %v, want ErrNotExist", err)
+	}
+	if got := string(must(os.ReadFile(a))(t)); got != "durable" {
+		t.Errorf("content after the power loss = %q, want \"durable\"", got)
 	}
 }
 
@@ -295,5 +320,31 @@ func BenchmarkRootFsync(b *testing.B) {
 			b.Fatal(err)
 		}
 		at = (at + int64(len(batch))) % (60 << 20)
+	}
+}
+
+// BenchmarkRootSnapshot measures the file operations of a node that receives a snapshot with many
+// stream segments.
+func BenchmarkRootSnapshot(b *testing.B) {
+	const segments = 2000
+	d, err := Open(Strict, b.TempDir(), 1<<30)
+	if err != nil {
+		b.Skip(err)
+	}
+	defer d.Close()
+	streams := filepath.Join(d.Path(), "streams")
+	snapshot := filepath.Join(d.Path(), "snapshots", "1")
+	for b.Loop() {
+		err := errors.Join(os.MkdirAll(streams, 0o700), os.MkdirAll(snapshot, 0o700))
+		for i := range segments {
+			name := strconv.Itoa(i)
+			received := filepath.Join(snapshot, name)
+			err = errors.Join(err, os.WriteFile(received, []byte(name), 0o600))
+			err = errors.Join(err, os.Link(received, filepath.Join(streams, name)))
+		}
+		err = errors.Join(err, syncPath(snapshot), os.RemoveAll(snapshot), os.RemoveAll(streams))
+		if err != nil {
+			b.Fatal(err)
+		}
 	}
 }

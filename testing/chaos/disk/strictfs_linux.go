@@ -16,8 +16,9 @@ import (
 // these, a stall blocks changes and fsyncs, and a freeze also blocks reads.
 //
 // The kernel caches contents and attributes, which is safe because all changes go through the
-// kernel. A memory-mapped file, as bbolt uses, therefore reflects writes immediately. Name lookups
-// are not cached.
+// kernel. A memory-mapped file, as bbolt uses, therefore reflects writes immediately. It also caches
+// names, except those in the root directory. Every path therefore still blocks during a freeze, and
+// leads to the new inodes after a power loss.
 type strictFS struct {
 	fuse.RawFileSystem // refuses all other requests
 	kernel             *fuse.Server
@@ -36,8 +37,8 @@ type strictFS struct {
 	lastHandle atomic.Uint64
 }
 
-// attrTimeout is how long the kernel may cache attributes.
-const attrTimeout = time.Hour
+// cacheTimeout is how long the kernel may cache attributes and names.
+const cacheTimeout = time.Hour
 
 func newStrictFS(v *volume) *strictFS {
 	s := &strictFS{RawFileSystem: fuse.NewDefaultRawFileSystem(), volume: v}
@@ -110,15 +111,18 @@ func (s *strictFS) Lookup(_ <-chan struct{}, in *fuse.InHeader, name string, out
 	s.awaitThaw()
 	n, errno := s.volume.lookup(in.NodeId, name)
 	if errno == 0 {
-		fillEntry(n, out)
+		fillEntry(in.NodeId, n, out)
 	}
 	return fuse.Status(errno)
 }
 
 // fillEntry fills in the response for an inode that was looked up or created.
-func fillEntry(n *inode, out *fuse.EntryOut) {
+func fillEntry(parent uint64, n *inode, out *fuse.EntryOut) {
 	out.NodeId, out.Generation = n.number, 1
-	out.SetAttrTimeout(attrTimeout)
+	if parent != rootInode {
+		out.SetEntryTimeout(cacheTimeout)
+	}
+	out.SetAttrTimeout(cacheTimeout)
 	fillAttr(n, &out.Attr)
 }
 
@@ -128,7 +132,7 @@ func fillAttr(n *inode, out *fuse.Attr) {
 		return
 	}
 	modified := n.content.modTime()
-	out.Nlink, out.Size = 1, uint64(n.content.size.Load())
+	out.Nlink, out.Size = uint32(n.links.Load()), uint64(n.content.size.Load())
 	out.Blocks = (out.Size + 511) / 512
 	out.SetTimes(&modified, &modified, &modified)
 }
@@ -139,7 +143,7 @@ func (s *strictFS) GetAttr(_ <-chan struct{}, in *fuse.GetAttrIn, out *fuse.Attr
 	if n == nil {
 		return fuse.Status(syscall.ESTALE)
 	}
-	out.SetTimeout(attrTimeout)
+	out.SetTimeout(cacheTimeout)
 	fillAttr(n, &out.Attr)
 	return fuse.OK
 }
@@ -188,7 +192,7 @@ func (s *strictFS) createInode(parent uint64, name string, mode uint32, out *fus
 	return s.change(func() syscall.Errno {
 		n, errno := s.volume.create(parent, name, mode)
 		if errno == 0 {
-			fillEntry(n, out)
+			fillEntry(parent, n, out)
 		}
 		return errno
 	})
@@ -199,7 +203,7 @@ func (s *strictFS) Link(_ <-chan struct{}, in *fuse.LinkIn, name string, out *fu
 	return s.change(func() syscall.Errno {
 		n, errno := s.volume.link(in.Oldnodeid, in.NodeId, name)
 		if errno == 0 {
-			fillEntry(n, out)
+			fillEntry(in.NodeId, n, out)
 		}
 		return errno
 	})

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -27,15 +28,23 @@ type volume struct {
 }
 
 // inode is a file or a directory. The kernel caches contents and attributes by inode number, so a
-// power loss replaces all inodes by new ones with new numbers. Only openCount changes after
-// creation.
+// power loss replaces all inodes by new ones with new numbers. Only openCount and links change
+// after creation.
 type inode struct {
 	number    uint64
 	mode      uint32 // type and permissions
 	firstPath string // where it was created, relative to the root
 	content   *file  // nil for a directory
 	entries   *directory
-	openCount int // number of open handles of a file; guarded by volume.mu
+	openCount int          // number of open handles of a file; guarded by volume.mu
+	links     atomic.Int32 // number of current directory entries that refer to it
+}
+
+// addLinks does nothing if n is nil.
+func (n *inode) addLinks(delta int32) {
+	if n != nil {
+		n.links.Add(delta)
+	}
 }
 
 const rootInode = 1 // number of the root directory, which never changes
@@ -79,19 +88,18 @@ func (v *volume) lookup(parent uint64, name string) (*inode, syscall.Errno) {
 	if dir == nil {
 		return nil, syscall.ESTALE
 	}
-	if n := dir.current()[name]; n != nil {
+	if n := dir.current[name]; n != nil {
 		return n, 0
 	}
 	return nil, syscall.ENOENT
 }
 
-// list returns the entries of a directory, or nil if it does not exist. The caller must not modify
-// them.
+// list returns the entries of a directory, or nil if it does not exist.
 func (v *volume) list(number uint64) map[string]*inode {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	if dir := v.dirLocked(number); dir != nil {
-		return dir.current()
+		return maps.Clone(dir.current)
 	}
 	return nil
 }
@@ -104,7 +112,7 @@ func (v *volume) create(parent uint64, name string, mode uint32) (*inode, syscal
 	if dir == nil {
 		return nil, syscall.ESTALE
 	}
-	if dir.current()[name] != nil {
+	if dir.current[name] != nil {
 		return nil, syscall.EEXIST
 	}
 	v.lastNumber++
@@ -119,7 +127,7 @@ func (v *volume) create(parent uint64, name string, mode uint32) (*inode, syscal
 		n.content, n.openCount = newFile(backing), 1
 	}
 	v.inodes[n.number] = n
-	dir.update(func(entries map[string]*inode) { entries[name] = n })
+	dir.update(entryChange{name: n})
 	return n, 0
 }
 
@@ -131,10 +139,10 @@ func (v *volume) link(number, parent uint64, name string) (*inode, syscall.Errno
 	if n == nil || dir == nil {
 		return nil, syscall.ESTALE
 	}
-	if dir.current()[name] != nil {
+	if dir.current[name] != nil {
 		return nil, syscall.EEXIST
 	}
-	dir.update(func(entries map[string]*inode) { entries[name] = n })
+	dir.update(entryChange{name: n})
 	return n, 0
 }
 
@@ -146,13 +154,13 @@ func (v *volume) remove(parent uint64, name string) syscall.Errno {
 	if dir == nil {
 		return syscall.ESTALE
 	}
-	switch n := dir.current()[name]; {
+	switch n := dir.current[name]; {
 	case n == nil:
 		return syscall.ENOENT
 	case n.isNonEmptyDir():
 		return syscall.ENOTEMPTY
 	}
-	dir.update(func(entries map[string]*inode) { delete(entries, name) })
+	dir.update(entryChange{name: nil})
 	return 0
 }
 
@@ -165,27 +173,26 @@ func (v *volume) rename(from uint64, name string, to uint64, newName string) sys
 	if source == nil || target == nil {
 		return syscall.ESTALE
 	}
-	n := source.current()[name]
+	n := source.current[name]
 	if n == nil {
 		return syscall.ENOENT
 	}
-	if target.current()[newName].isNonEmptyDir() {
+	if target.current[newName].isNonEmptyDir() {
 		return syscall.ENOTEMPTY
 	}
 	if source != target {
-		target.update(func(entries map[string]*inode) { entries[newName] = n })
-		source.update(func(entries map[string]*inode) { delete(entries, name) })
+		target.update(entryChange{newName: n})
+		source.update(entryChange{name: nil})
 		return 0
 	}
-	source.update(func(entries map[string]*inode) {
-		delete(entries, name)
-		entries[newName] = n
-	})
+	change := entryChange{name: nil}
+	change[newName] = n
+	source.update(change)
 	return 0
 }
 
 func (n *inode) isNonEmptyDir() bool {
-	return n != nil && n.entries != nil && len(n.entries.current()) > 0
+	return n != nil && n.entries != nil && len(n.entries.current) > 0
 }
 
 func (v *volume) syncDir(number uint64) syscall.Errno {
@@ -230,10 +237,8 @@ func (n *inode) markReachable(reached map[*inode]bool) {
 	if n.entries == nil {
 		return
 	}
-	for _, entries := range n.entries.versions {
-		for _, child := range entries {
-			child.markReachable(reached)
-		}
+	for _, child := range n.entries.children() {
+		child.markReachable(reached)
 	}
 }
 
@@ -250,21 +255,15 @@ func (n *inode) discard() {
 func (v *volume) free() int64 {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return max(0, v.sizeBytes-v.fillerBytes-v.inodes[rootInode].bytes(map[*inode]bool{}))
+	return max(0, v.sizeBytes-v.fillerBytes-v.usedBytesLocked())
 }
 
-// bytes returns the total length of the files at or below n, including holes. A file with several
-// names counts once.
-func (n *inode) bytes(counted map[*inode]bool) (sum int64) {
-	if counted[n] {
-		return 0
-	}
-	counted[n] = true
-	if n.content != nil {
-		return n.content.size.Load()
-	}
-	for _, child := range n.entries.current() {
-		sum += child.bytes(counted)
+// usedBytesLocked returns the total length of the files that have a name, including holes.
+func (v *volume) usedBytesLocked() (sum int64) {
+	for _, n := range v.inodes {
+		if n.content != nil && n.links.Load() > 0 {
+			sum += n.content.size.Load()
+		}
 	}
 	return sum
 }
@@ -273,7 +272,7 @@ func (n *inode) bytes(counted map[*inode]bool) (sum int64) {
 func (v *volume) fill(leaveBytes int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.fillerBytes = max(0, v.sizeBytes-v.inodes[rootInode].bytes(map[*inode]bool{})-leaveBytes)
+	v.fillerBytes = max(0, v.sizeBytes-v.usedBytesLocked()-leaveBytes)
 }
 
 func (v *volume) unfill() {
@@ -327,8 +326,9 @@ func (v *volume) rebuild(old *inode, s survival, after map[*inode]*inode) (*inod
 		if err != nil {
 			return nil, err
 		}
-		n.entries.current()[name] = child
+		n.entries.update(entryChange{name: child})
 	}
+	n.entries.sync()
 	return n, nil
 }
 
@@ -348,7 +348,7 @@ func (n *inode) export(to string) error {
 		return os.Link(n.content.backing.Name(), to) // A link also works for a file with two names.
 	}
 	err := os.Mkdir(to, 0o700)
-	for name, child := range n.entries.current() {
+	for name, child := range n.entries.current {
 		err = errors.Join(err, child.export(filepath.Join(to, name)))
 	}
 	return err

@@ -63,7 +63,10 @@ export class HttpSender implements Sender {
     const body = JSON.stringify({ queue, id })
     const request = { method: 'POST', path: 'jobs/{vhost}/cancel', body } as const
     const { failure } = await this.#repeat(timeout, () => request)
-    if (failure) throw errorOf(`The cancellation of job ${id}`, failure, failure.uncertain)
+    if (!failure) return
+    // A missing queue or virtual host has the same code, so only the text gives the reason.
+    const code = failure.reason.includes('no job with the ID ') ? 'job_not_found' : failure.code
+    throw errorOf(`The cancellation of job ${id}`, { ...failure, code }, failure.uncertain)
   }
 
   async close(): Promise<void> {}

@@ -49,7 +49,7 @@ export interface WaitOptions {
 const QUESTION_WAIT = 20_000
 const RELAY_POLL = 100
 const NOT_RELAYED = 'Its transaction may be open or rolled back, or the relay has not sent it yet.'
-const NOT_FOUND = new Set<unknown>(['job_not_found', 'queue_not_found', 'not_found'])
+const NOT_FOUND = new Set<unknown>(['job_not_found', 'queue_not_found'])
 
 /** Refers to a job by its queue and ID. */
 export class JobRef<Result = unknown> {

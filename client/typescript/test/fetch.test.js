@@ -94,7 +94,8 @@ test('options take effect or are refused', async () => {
   assert.equal((await later.status()).state, 'scheduled')
   await later.cancel()
   assert.equal((await later.status()).state, 'canceled')
-  await assert.rejects(later.cancel(), { name: 'JobNotFound' })
+  await assert.rejects(later.cancel(), { name: 'JobNotFound', code: 'job_not_found' })
+  await assert.rejects(app.ref(newJob(), later.id).cancel(), { name: 'Refused', message: /queue/ })
   const messages = await stored(job)
   assert.deepEqual(numbersOf(messages), [1, 2])
   const { priority, expiration, headers, message_id } = messages[0].properties

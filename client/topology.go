@@ -94,8 +94,9 @@ type Queue struct {
 	// SingleActive delivers to only one consumer at a time. The other consumers are standbys.
 	SingleActive bool
 
-	// JobRecords keeps the status and the result of finished jobs, by default for a day, as a queue
-	// does that [Job.Enqueue] or [Client.Work] has created. [Client.WaitForJob] needs them.
+	// JobRecords keeps the status and the result of finished jobs, by default for a day.
+	// [Client.WaitForJob] needs these records. [Job.Enqueue] and [Client.Work] turn them on in the
+	// queues that they create.
 	JobRecords bool
 
 	// Keys, if set, shares the workers fairly between keys, with an optional order and limits per

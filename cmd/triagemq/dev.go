@@ -128,7 +128,7 @@ func dev(in *cli.Invocation) error {
 		fmt.Fprintln(in.Stdout, "Retries and job records are on in virtual host /.")
 	}
 	plan.print(in.Stdout)
-	<-interrupted.Done()
+	plan.reportExits(in.Stderr, interrupted.Done())
 	fmt.Println("Stopping the cluster.")
 	return nil
 }

@@ -122,3 +122,27 @@ func TestDevNodeIsRunningRightAfterStart(t *testing.T) {
 	}
 	all.Wait()
 }
+
+func TestDevReportsEachExitOnce(t *testing.T) {
+	n := devNode{Name: "n1", Dir: t.TempDir()}
+	n.Args = []string{"-c", "kill -STOP $$", n.Dir, "-"}
+	c := devCluster{Dir: "data", Nodes: []devNode{n}}
+	reported := map[string]bool{}
+	expectReports := func(when string, want int) {
+		t.Helper()
+		var printed strings.Builder
+		c.reportNewExits(&printed, reported)
+		if got := strings.Count(printed.String(), "Node n1 has exited."); got != want {
+			t.Errorf("%s, dev printed %q, want %d reports", when, printed.String(), want)
+		}
+	}
+	for range 2 {
+		if err := n.start("/bin/sh", ""); err != nil {
+			t.Fatal(err)
+		}
+		expectReports("while the node runs", 0)
+		stopNodes(c.Nodes, syscall.SIGKILL)
+		expectReports("after its exit", 1)
+		expectReports("at the next poll", 0)
+	}
+}

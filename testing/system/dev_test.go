@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,11 +27,13 @@ func TestDevLeavesNothingBehind(t *testing.T) {
 		}
 		return pidOf(t, dir, "n1")
 	}
+	stderr := must(os.Create(filepath.Join(t.TempDir(), "stderr")))(t)
+	defer stderr.Close()
 	dev := func() *exec.Cmd {
 		cmd := exec.Command(bin, "dev", "--nodes", "1", "--data-dir", dir, "--amqp-port", fmt.Sprint(base), "--http-port", fmt.Sprint(base+1), "--peer-port", fmt.Sprint(base+2), "--gossip-port", fmt.Sprint(base+3))
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 		out := must(cmd.StdoutPipe())(t)
-		cmd.Stderr = os.Stderr
+		cmd.Stderr = io.MultiWriter(os.Stderr, stderr)
 		check(t, cmd.Start())
 		for lines := bufio.NewScanner(out); lines.Scan() && !strings.Contains(lines.Text(), "Ctrl-C"); {
 			t.Log(lines.Text())
@@ -52,6 +55,13 @@ func TestDevLeavesNothingBehind(t *testing.T) {
 	second := pidOf(t, dir, "n1")
 	check(t, syscall.Kill(second, syscall.SIGKILL))
 	awaitGone(t, second)
+	check(t, harness.Poll(within(t, 15*time.Second), func() error {
+		printed := string(must(os.ReadFile(stderr.Name()))(t))
+		if !strings.Contains(printed, "triagemq dev start-node n1 --data-dir "+dir) {
+			return fmt.Errorf("dev printed %q, want the command that restarts the killed node", printed)
+		}
+		return nil
+	}))
 	third := startNode()
 	check(t, cmd.Process.Kill())
 	cmd.Wait()

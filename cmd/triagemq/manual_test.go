@@ -219,7 +219,7 @@ func TestQuestionsFindTheirPage(t *testing.T) {
 		"enqueue after database commit django":                 "clients/django",
 		"does it work with Django 4.2":                         "clients/django",
 		"pass a model instance to a task":                      "jobs/enqueue",
-		"sentry integration":                                   "jobs/worker",
+		"sentry integration":                                   "jobs/middleware",
 		"auto reload worker on code change":                    "jobs/worker",
 		"chain tasks":                                          "jobs/batches",
 		"deploy on heroku":                                     "operations/install",
@@ -230,6 +230,21 @@ func TestQuestionsFindTheirPage(t *testing.T) {
 		"migrate from bullmq":                                  "clients/sidekiq-bullmq",
 		"typescript client":                                    "clients/typescript",
 		"is there something like flower or bull board":         "operations/web-ui",
+
+		// They also search for symptoms and everyday tasks.
+		"logging":                             "jobs/middleware",
+		"run code before every job":           "jobs/middleware",
+		"notify me when a job fails":          "jobs/middleware",
+		"do not retry this error":             "jobs/retries",
+		"where is data stored":                "operations/install",
+		"address already in use":              "install",
+		"script hangs after enqueue":          "jobs/enqueue",
+		"enqueue my first job":                "jobs/enqueue",
+		"CORS":                                "reference/http-api",
+		"debug a task with breakpoint":        "jobs/worker",
+		"get job id inside the task":          "jobs/worker",
+		"nginx reverse proxy":                 "operations/web-ui",
+		"DoesNotExist in task race condition": "clients/django",
 	} {
 		var found []string
 		for _, r := range m.Search(question) {

@@ -154,3 +154,26 @@ test('a job joins the trace of its request', async (t) => {
     assert.equal(await ref.result(limit), span.spanContext().traceId)
   })
 })
+
+test('middleware sees each failure', async (t) => {
+  const app = newApp(t)
+  const failures: string[] = []
+  const notify = (error: unknown, isLast: boolean) => failures.push(`${error} ${isLast}`)
+  app.use({
+    async attempt(job, next) {
+      console.log('starting', job.id)
+      try {
+        return await next()
+      } catch (error) {
+        notify(error, job.lastAttempt)
+        throw error
+      }
+    },
+  })
+  const fail = defineJob<object>('order.fail', { queue: 'failing', attempts: 2, backoff: 1 })
+  app.handle(fail, () => Promise.reject(new Error('down')))
+  startWorker(t, app)
+  const ref = await app.enqueue(fail, {})
+  assert.equal((await ref.wait(limit)).state, 'dead')
+  assert.deepEqual(failures, ['Error: down false', 'Error: down true'])
+})

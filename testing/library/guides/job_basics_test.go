@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -215,6 +216,37 @@ func TestBasicsOnce(t *testing.T) {
 		b.equal("state", b.wait(ctx, id).State, "succeeded")
 	}
 	b.equal("calls", calls.Load(), int64(1))
+}
+
+func TestBasicsMiddleware(t *testing.T) {
+	b, ctx, c := startBasics(t)
+	queue := client.Queue{Name: "mail", JobRecords: true, DeliveryLimit: 1}
+	b.check(c.Declare(ctx, client.Topology{Queues: []client.Queue{queue}}))
+	failures := make(chan string, 100)
+	notify := func(err error, isLast bool) { failures <- fmt.Sprint(err, isLast) }
+	conf := client.ConsumerConfig{Retry: client.Backoff{Min: time.Millisecond, Max: time.Millisecond}}
+	conf.Wrap = append(conf.Wrap, func(next client.Handler) client.Handler {
+		return func(ctx context.Context, d *client.Delivery) error {
+			slog.Info("starting", "id", d.ID)
+			err := next(ctx, d)
+			if err != nil {
+				notify(err, d.LastAttempt)
+			}
+			return err
+		}
+	})
+	fail := client.Job[struct{}]{Name: "order.fail", Queue: "mail"}
+	b.work(ctx, conf, fail.Handle(func(context.Context, *client.Delivery, struct{}) error {
+		return errors.New("down")
+	}))
+	id, err := fail.Enqueue(ctx, c, struct{}{})
+	b.check(err)
+	b.equal("state", b.wait(ctx, id).State, "dead")
+	if len(failures) != 2 {
+		t.Fatalf("notify was called %d times, want 2", len(failures))
+	}
+	b.equal("first failure", <-failures, "down false")
+	b.equal("second failure", <-failures, "down true")
 }
 
 // basicsTest runs the snippets of the guides to a single job, on the queue "mail" of its own node.

@@ -3,7 +3,8 @@
 import sqlite3
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from datetime import timedelta
 from typing import Any
 
@@ -172,3 +173,30 @@ def test_a_repeated_job_changes_the_database_once(app: triagemq.App, triagemq_ur
     assert (status.state, status.attempt) == ("succeeded", 2)
     assert db.execute("SELECT cents FROM credits").fetchall() == [(500,)]
     db.close()
+
+
+def test_middleware_sees_each_failure(app: triagemq.App, triagemq_url: str) -> None:
+    failures: list[tuple[str, bool]] = []
+
+    def notify(error: Exception, is_last: bool) -> None:
+        failures.append((str(error), is_last))
+
+    class Alerts(triagemq.Middleware):
+        @contextmanager
+        def attempt(self, job: triagemq.Job) -> Iterator[None]:
+            print("starting", job.id)
+            try:
+                yield
+            except Exception as error:
+                notify(error, job.last_attempt)
+                raise
+
+    app.use(Alerts())
+
+    @app.job("order.fail", attempts=2, backoff=0.001)
+    def fail() -> None:
+        raise OSError("down")
+
+    with run_worker(app, triagemq_url):
+        assert fail.enqueue().wait(30).state == "dead"
+    assert failures == [("down", False), ("down", True)]

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -55,9 +56,11 @@ func newFrameworkApp(t *testing.T, name, queue, exampleDir string) *frameworkApp
 	}
 	a := &frameworkApp{project: newProject(t, name, amqpURLs...), cluster: c, queue: queue}
 	a.jobsAddr = a.freeAddr()
+	// The applications must never use a database from the developer's environment.
+	a.env = slices.DeleteFunc(a.env, func(v string) bool { return strings.HasPrefix(v, "DATABASE_URL=") })
 	a.env = append(a.env, "TRIAGEMQ_URL="+strings.Join(httpURLs, ","), "PATH="+filepath.Dir(harness.Binary(t))+":"+os.Getenv("PATH"))
 	check(t, os.CopyFS(a.path(exampleDir), os.DirFS("../../docs/examples/"+name)))
-	a.shell(frameworkGuideBlocks(t, name)["sh"])
+	a.shell(strings.Join(frameworkGuideBlocks(t, name)["sh"], ""))
 	return a
 }
 

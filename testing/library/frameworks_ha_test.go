@@ -24,9 +24,10 @@ import (
 // These tests follow docs/clients/rails.md and laravel.md with the applications in testdata.
 //
 // Each application has one route, which enqueues a ShopJob and responds with its ID. Its parameters
-// are name, queue, delay (in seconds) and transaction (commit or rollback), and in Laravel also
-// timeout and backoff. The job appends a byte to the file NAME.runs, waits while NAME.hold exists,
-// and then fails if NAME.fail exists. It has three attempts.
+// are name, queue, delay (in seconds) and transaction (commit, rollback or crash), in Rails also
+// priority, and in Laravel also timeout and backoff. A crash is a commit after which no callback
+// runs. The job appends a byte to the file NAME.runs, waits while NAME.hold exists, and then fails
+// if NAME.fail exists. It has three attempts.
 
 const shopJobError = "the printer is on fire"
 
@@ -40,6 +41,7 @@ func TestFrameworkRails(t *testing.T) {
 		a.awaitRuns("broken", 4)
 		a.awaitState(id, "succeeded")
 	})
+	a.step("priorities", (*frameworkApp).testPriorities)
 	a.step("refused retry", (*frameworkApp).testRefusedRetry)
 	a.step("wrong signature", (*frameworkApp).testWrongSignature)
 	a.testSharedBehavior()
@@ -83,6 +85,7 @@ func TestFrameworkLaravel(t *testing.T) {
 
 func (a *frameworkApp) testSharedBehavior() {
 	a.step("refusals", (*frameworkApp).testRefusals)
+	a.step("later length limit", (*frameworkApp).testLaterLengthLimit)
 	a.step("delays", (*frameworkApp).testDelays)
 	a.step("transactions", (*frameworkApp).testTransactions)
 	a.step("SIGTERM", (*frameworkApp).testSIGTERM)
@@ -133,6 +136,33 @@ func (a *frameworkApp) testRefusals() {
 	id := a.enqueue("name=first&queue=full")
 	a.expectException("name=second&queue=full", "queue_full")
 	a.expectStored("full", id)
+}
+
+// testLaterLengthLimit checks that the guide's queue drops no job if a policy limits it later.
+func (a *frameworkApp) testLaterLengthLimit() {
+	id := a.enqueue("name=kept")
+	a.shell("triagemq policy set short --apply-to queues --max-length 1 --pattern " + a.queue)
+	a.expectException("name=excess", "queue_full")
+	a.shell("triagemq policy delete short")
+	a.startWorker()
+	a.awaitState(id, "succeeded")
+}
+
+func (a *frameworkApp) testPriorities() {
+	a.shell("triagemq queue add ranked")
+	s := a.broker("ranked")
+	var ids []string
+	for _, option := range []string{"priority=128", "priority=1", "", "priority=-1", "priority=-127"} {
+		id := a.enqueue("name=ranked&queue=ranked&" + option)
+		s.awaitState(id, "ready")
+		ids = append(ids, id)
+	}
+	ch := s.channel()
+	for _, id := range slices.Backward(ids) {
+		expectEqual(a.T, "the next job", s.get(ch).MessageId, id)
+	}
+	a.expectException("name=ranked&priority=129", "from -127 to 128, not 129")
+	a.expectException("name=ranked&priority=-128", "from -127 to 128, not -128")
 }
 
 func (a *frameworkApp) testDelays() {

@@ -22,6 +22,6 @@ class TriagemqProvider extends ServiceProvider implements ConnectorInterface
 
     public function connect(array $config): TriagemqQueue
     {
-        return new TriagemqQueue($config + ['vhost' => '/', 'after_commit' => false]);
+        return new TriagemqQueue($config + ['vhost' => '/', 'after_commit' => false, 'outbox' => false]);
     }
 }

@@ -9,6 +9,7 @@ use GuzzleHttp\Exception\TransferException;
 use Illuminate\Contracts\Queue\Queue as QueueContract;
 use Illuminate\Queue\Queue;
 use Illuminate\Support\Arr;
+use Illuminate\Support\Facades\DB;
 use PhpAmqpLib\Channel\AMQPChannel;
 use PhpAmqpLib\Connection\AbstractConnection;
 use PhpAmqpLib\Connection\AMQPConnectionConfig;
@@ -17,7 +18,7 @@ use PhpAmqpLib\Exception\AMQPExceptionInterface;
 use RuntimeException;
 use UnitEnum;
 
-/** A queue driver that enqueues over HTTP, and receives jobs over AMQP. */
+/** A queue driver that enqueues over HTTP or through the outbox, and receives jobs over AMQP. */
 class TriagemqQueue extends Queue implements QueueContract
 {
     private const RETRY_SECONDS = 10;
@@ -52,7 +53,7 @@ class TriagemqQueue extends Queue implements QueueContract
         if ($seconds > 0) {
             $job['run_in'] = $seconds * 1000;
         }
-        $this->store($job);
+        $this->settings['outbox'] ? $this->insert($job, $payload) : $this->store($job);
 
         return $args->uuid;
     }
@@ -92,6 +93,12 @@ class TriagemqQueue extends Queue implements QueueContract
         return null;
     }
 
+    /** A row in the outbox must be part of the transaction, even if its job asks for afterCommit. */
+    protected function shouldDispatchAfterCommit($job): bool
+    {
+        return ! $this->settings['outbox'] && parent::shouldDispatchAfterCommit($job);
+    }
+
     private function name(UnitEnum|string|null $queue): string
     {
         if ($queue instanceof UnitEnum) {
@@ -101,6 +108,17 @@ class TriagemqQueue extends Queue implements QueueContract
 
         // Laravel 13 can forward one queue to another.
         return method_exists($this, 'resolveQueue') ? $this->resolveQueue($name) : $name;
+    }
+
+    private function insert(array $job, string $payload): void
+    {
+        DB::table('triagemq_outbox')->insert([
+            'queue' => $job['queue'],
+            'type' => $job['type'],
+            'message_id' => $job['id'],
+            'body' => $payload,
+            'headers' => isset($job['run_in']) ? json_encode(['x-run-in' => $job['run_in']]) : null,
+        ]);
     }
 
     /**

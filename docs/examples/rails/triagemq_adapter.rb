@@ -31,11 +31,20 @@ class TriagemqAdapter
 
   private
 
+  # Active Job runs lower numbers first, and TriageMQ runs higher ones first. The default is in the
+  # middle of TriageMQ's range, so that other jobs can run before it or after it.
+  def priority(job)
+    number = job.priority || 0
+    return 128 - number if number.is_a?(Integer) && number.between?(-127, 128)
+
+    raise ArgumentError, "the priority must be an integer from -127 to 128, not #{number.inspect}"
+  end
+
   # Tries the nodes in turn. The idempotency key makes a repeated request harmless. It cannot be
   # the job's ID, because retry_on enqueues that ID again.
   def store(job, **options)
     body = JSON.generate({ queue: job.queue_name, type: job.class.name, id: job.job_id, args: job.serialize,
-                           idempotency_key: SecureRandom.uuid, **options })
+                           priority: priority(job), idempotency_key: SecureRandom.uuid, **options })
     deadline = now + RETRY_SECONDS
     @nodes.shuffle.cycle do |node|
       status, text = post(node, body)
@@ -59,4 +68,32 @@ class TriagemqAdapter
   end
 
   def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
+end
+
+# An adapter that inserts jobs into the table triagemq_outbox, in the current transaction of the
+# primary database. "triagemq outbox relay" publishes them, so the adapter needs no URL.
+class TriagemqOutboxAdapter < TriagemqAdapter
+  INSERT = "INSERT INTO triagemq_outbox (queue, type, message_id, body, priority, headers) VALUES (?)".freeze
+
+  def initialize; end
+
+  def enqueue_after_transaction_commit? = false
+
+  private
+
+  def store(job, run_at: nil)
+    headers = run_at && JSON.generate({ "x-run-at" => run_at })
+    insert([job.queue_name, job.class.name, job.job_id, JSON.generate(job.serialize), priority(job), headers])
+    job.provider_job_id = job.job_id
+  end
+
+  def insert(values)
+    ActiveRecord::Base.connection_pool.with_connection do |connection|
+      connection.execute(ActiveRecord::Base.sanitize_sql_array([INSERT, values]))
+    end
+  rescue ActiveRecord::TransactionRollbackError
+    raise # Active Record must see that the database has ended the transaction.
+  rescue StandardError => error
+    raise Error, "the outbox did not store the job: #{error.message}"
+  end
 end

@@ -41,7 +41,8 @@ $app->singleton(ExceptionHandler::class, Illuminate\Foundation\Exceptions\Handle
 $app->afterBootstrapping(LoadConfiguration::class, fn () => config([
     'cache.default' => 'array',
     'cache.stores.array' => ['driver' => 'array'],
-    'database.default' => 'sqlite',
+    'database.default' => env('DATABASE_URL') ? 'server' : 'sqlite',
+    'database.connections.server' => ['url' => env('DATABASE_URL')],
     'database.connections.sqlite' => ['driver' => 'sqlite', 'database' => __DIR__.'/shop.sqlite3'],
     'logging.default' => 'errorlog',
     'logging.channels.errorlog' => ['driver' => 'errorlog'],

@@ -15,9 +15,12 @@ try {
     ShopJob::dispatch($query['name'], $query['timeout'], $query['backoff'])
         ->onQueue($query['queue'])
         ->delay($query['delay'] ? now()->addSeconds((int) $query['delay']) : null);
-    if ($query['transaction']) {
-        $query['transaction'] === 'commit' ? DB::commit() : DB::rollBack();
-    }
+    match ($query['transaction']) {
+        'commit' => DB::commit(),
+        'rollback' => DB::rollBack(),
+        'crash' => DB::getPdo()->commit(),
+        null => null,
+    };
 } catch (RuntimeException $e) {
     http_response_code(500);
     echo $e->getMessage();

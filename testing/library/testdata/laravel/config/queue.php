@@ -10,6 +10,7 @@ return [
             'vhost' => '/',
             'queue' => 'laravel',
             'after_commit' => true,
+            'outbox' => env('QUEUE_OUTBOX', false),
         ],
     ],
     'failed' => ['driver' => 'database-uuids', 'database' => 'sqlite', 'table' => 'failed_jobs'],

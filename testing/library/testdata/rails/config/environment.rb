@@ -5,7 +5,7 @@ require "action_controller/railtie"
 require "active_job/railtie"
 require "active_record/railtie"
 
-ENV["DATABASE_URL"] = "sqlite3:shop.sqlite3?pool=20"
+ENV["DATABASE_URL"] ||= "sqlite3:shop.sqlite3?pool=20"
 
 class Shop < Rails::Application
   config.load_defaults Rails::VERSION::STRING.to_f
@@ -16,6 +16,9 @@ class Shop < Rails::Application
 
   require Rails.root.join("lib/triagemq_adapter")
   config.active_job.queue_adapter = TriagemqAdapter.new(ENV.fetch("TRIAGEMQ_URL"))
+  if ENV["QUEUE_OUTBOX"]
+    config.active_job.queue_adapter = TriagemqOutboxAdapter.new
+  end
 end
 Shop.initialize!
 Shop.routes.draw { post "/", to: "jobs#create" }
@@ -33,27 +36,33 @@ end
 class Order < ActiveRecord::Base
   attr_reader :job
 
-  after_create_commit { @job = ShopJob.set(queue: queue).perform_later(name) }
+  ENV["QUEUE_OUTBOX"] ? after_create(:enqueue) : after_create_commit(:enqueue)
+
+  def enqueue = @job = ShopJob.set(queue: queue).perform_later(name)
 end
 
 class JobsController < ActionController::API
   def create
     job = params[:transaction] ? create_order : enqueue
     render plain: job&.job_id.to_s
-  rescue TriagemqAdapter::Error => error
+  rescue TriagemqAdapter::Error, ArgumentError => error
     render plain: error.message, status: 500
   end
 
   private
 
-  def enqueue = ShopJob.set(queue: params[:queue], wait: params[:delay]&.to_i).perform_later(params[:name])
+  def enqueue
+    options = { queue: params[:queue], wait: params[:delay]&.to_i, priority: params[:priority] }
+    ShopJob.set(options).perform_later(params[:name])
+  end
 
   def create_order
     Order.connection.create_table(:orders, if_not_exists: true) { |table| table.string :name, :queue }
     order = Order.new(name: params[:name], queue: params[:queue])
     Order.transaction do
       order.save!
-      raise ActiveRecord::Rollback if params[:transaction] == "rollback"
+      Order.connection.execute("COMMIT") if params[:transaction] == "crash"
+      raise ActiveRecord::Rollback unless params[:transaction] == "commit"
     end
     order.job
   end

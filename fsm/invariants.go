@@ -459,7 +459,7 @@ func (k *checker) checkIDs() {
 	for _, q := range k.all.queues {
 		gen := q.newest()
 		counted := generation{messages: gen.messages}
-		if counted.rebuildIDs(k.s, q); !maps.Equal(counted.ids, gen.ids) || !maps.Equal(counted.memberIDs, gen.memberIDs) {
+		if counted.rebuildIDs(k.s, q); !maps.Equal(counted.ids, gen.ids) || !maps.EqualFunc(counted.memberIDs, gen.memberIDs, slices.Equal) {
 			k.Failf("queue %d counts %d deduplication ids, its messages have %d", q.serial, len(gen.ids), len(counted.ids))
 		}
 	}

@@ -144,6 +144,9 @@ func (s *State) addID(w *idWindow, id dedupID, owner idOwner, receipt Receipt) {
 	if s.diverged && (w.has(id, s.env.NowMillis) || w.full(s)) {
 		return
 	}
+	if owner != idFreed && w.has(id, s.env.NowMillis) && !w.isDuplicate(s, id) {
+		s.addID(w, id, idFreed, Receipt{}) // A member of a canceled batch had it.
+	}
 	s.expireIDs(w)
 	w.add(expiringID{id: id, untilMillis: w.nextExpiry(&s.env, owner), owner: owner}, receipt)
 	s.env.ArmExpiry(w, w.order[0].untilMillis)
@@ -322,7 +325,7 @@ func (all *allObjects) idWindows() (windows []*idWindow) {
 // initIDs allocates the ID counts of a new generation, if its queue needs them.
 func (gen *generation) initIDs(q *queue) {
 	if d := &q.args.Deduplication; d.On && d.SpanMillis == 0 {
-		gen.ids, gen.memberIDs = make(map[dedupID]int), make(map[dedupID]int)
+		gen.ids, gen.memberIDs = make(map[dedupID]int), make(map[dedupID][]memberCount)
 	}
 }
 
@@ -369,11 +372,11 @@ func (gen *generation) countID(properties []byte, change int) {
 }
 
 // hasID reports whether a message with the given ID would be a duplicate in the queue.
-func (q *queue) hasID(id dedupID, nowMillis int64) bool {
+func (q *queue) hasID(s *State, id dedupID) bool {
 	if q.ids != nil {
-		return q.ids.has(id, nowMillis)
+		return q.ids.isDuplicate(s, id)
 	}
-	return q.newest().ids[id] > 0
+	return q.countOriginals(s, id) > 0
 }
 
 // full reports whether the window has no room for another ID. Before level 3, an expired ID takes
@@ -427,7 +430,7 @@ func (s *State) checkDuplicates(a *arrival) (cacheFull []*queue, r *refusal) {
 		return nil, nil
 	}
 	if x := a.dedup.exchange; s.checksIDsAt(x) {
-		a.duplicateID = x.ids.has(a.dedup.id, s.env.NowMillis)
+		a.duplicateID = x.ids.isDuplicate(s, a.dedup.id)
 		if a.duplicateID {
 			return nil, nil
 		}
@@ -474,7 +477,7 @@ func (s *State) filterDuplicates(queues []*queue, id dedupID, properties []byte,
 	fresh = s.router.fresh[:0] // do not modify queues, which may be a cached route
 	for _, q := range queues {
 		switch {
-		case s.checksIDsOf(q) && q.hasID(q.scopedID(id, properties), s.env.NowMillis):
+		case s.checksIDsOf(q) && q.hasID(s, q.scopedID(id, properties)):
 			duplicates = append(duplicates, q)
 		case s.checksIDsOf(q) && !ignoreCacheSize && q.idCacheFull(s):
 			cacheFull = append(cacheFull, q)

@@ -115,16 +115,39 @@ func ownerOfID(s *State, v *vhost, found *content.Summary) idOwner {
 // isOwnedBy reports whether an ID that the window has belongs to a member of the named batch.
 func (w *idWindow) isOwnedBy(s *State, id dedupID, name []byte) bool {
 	b := s.batches.Named(w.vhost.name, name)
-	return b != nil && w.order[w.indexOf(&s.env, id)].owner == idOwner(b.Serial)
+	return b != nil && w.ownerOf(s, id) == idOwner(b.Serial)
+}
+
+// ownerOf returns the owner of an ID that the window has.
+func (w *idWindow) ownerOf(s *State, id dedupID) idOwner { return w.order[w.indexOf(&s.env, id)].owner }
+
+// memberCount is the number of a batch's members that have one deduplication ID.
+type memberCount struct {
+	batch string
+	count int
+}
+
+// findMembers returns the position of a batch in gen.memberIDs[id].
+func (gen *generation) findMembers(id dedupID, name []byte) (i int, found bool) {
+	byBatch := func(m memberCount, batch string) int { return cmp.Compare(m.batch, batch) }
+	return slices.BinarySearchFunc(gen.memberIDs[id], string(name), byBatch)
 }
 
 // countMemberID is like countID, for the combination of an ID and the name of a batch.
 func (gen *generation) countMemberID(id dedupID, headers []byte, change int) {
 	name, _ := batchNameIn(headers, content.HeaderBatch)
-	key := id.inGroup(name)
-	gen.memberIDs[key] += change
-	if gen.memberIDs[key] == 0 {
-		delete(gen.memberIDs, key)
+	counts := gen.memberIDs[id]
+	i, found := gen.findMembers(id, name)
+	if !found {
+		counts = slices.Insert(counts, i, memberCount{batch: string(name)})
+	}
+	counts[i].count += change
+	if counts[i].count == 0 {
+		counts = slices.Delete(counts, i, i+1)
+	}
+	gen.memberIDs[id] = counts
+	if len(counts) == 0 {
+		delete(gen.memberIDs, id)
 	}
 }
 
@@ -136,7 +159,8 @@ func countForeignDuplicates(s *State, plan *publishPlan, name []byte) (count int
 	}
 	for _, q := range plan.duplicateIn {
 		id := q.scopedID(plan.id, plan.content.Properties)
-		isResend := q.newest().memberIDs[id.inGroup(name)] > 0 || q.ids != nil && q.ids.isOwnedBy(s, id, name)
+		_, hasMember := q.newest().findMembers(id, name)
+		isResend := hasMember || q.ids != nil && q.ids.isOwnedBy(s, id, name)
 		if !isResend && q.stream == nil {
 			count++
 		}
@@ -172,24 +196,24 @@ func freeWindowIDs(s *State, gen *generation, info *store.Info) (hasRead bool) {
 		return true
 	}
 	if q != nil {
-		s.freeID(q.ids, q.scopedID(id, c.Properties))
+		s.freeID(q.ids, q.scopedID(id, c.Properties), c.Properties)
 	}
 	p, _ := content.DecodeProperties(c.Properties) // It has no notes after an error.
 	for _, value := range moveNotes(&p) {          // The queue that it was published to still has the ID.
 		note, _ := value.(content.Table)
 		if earlier := v.queues[textField(note, "queue")]; earlier != nil {
-			s.freeID(earlier.ids, earlier.scopedID(id, c.Properties))
+			s.freeID(earlier.ids, earlier.scopedID(id, c.Properties), c.Properties)
 		}
 	}
 	if x := v.exchanges[string(c.Exchange)]; x != nil {
-		s.freeID(x.ids, id)
+		s.freeID(x.ids, id, c.Properties)
 	}
 	return true
 }
 
-// freeID removes an ID from a window, which may be nil.
-func (s *State) freeID(w *idWindow, id dedupID) {
-	if w != nil && w.has(id, s.env.NowMillis) {
+// freeID removes the ID of the message with these properties from a window, which may be nil.
+func (s *State) freeID(w *idWindow, id dedupID, properties []byte) {
+	if w != nil && w.has(id, s.env.NowMillis) && !w.hasLostID(s, id, properties) {
 		s.addID(w, id, idFreed, Receipt{})
 	}
 }

@@ -251,7 +251,7 @@ func (s *State) sendToTopic(plan *sendPlan, entry *command.SendEntry, queues [][
 	}
 	switch {
 	case !deduplicated || s.diverged:
-	case x.ids.has(id, s.env.NowMillis):
+	case x.ids.isDuplicate(s, id):
 		s.removals[dropDuplicate]++
 		original := s.receiptOf(x.ids, id, receipt)
 		recordTopicDuplicate(s, entry, queues, original)

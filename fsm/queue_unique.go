@@ -62,10 +62,12 @@ func newUniqueKey(key, properties []byte) *uniqueKey {
 	return &uniqueKey{hash: hashID(key), jobID: string(jobIDOf(properties))}
 }
 
+func (key *uniqueKey) in(q *queue) jobkey.Key { return jobkey.Key{Queue: q.serial, Hash: key.hash} }
+
 // holderOf returns the job that holds a key in a queue. The jobs of a purge and of a canceled
 // inner batch hold none, although they are removed only later.
 func holderOf(s *State, q *queue, key *uniqueKey) (holder jobkey.Job, isHeld bool) {
-	holder, ok := s.unique.Get(jobkey.Key{Queue: q.serial, Hash: key.hash})
+	holder, ok := s.unique.Get(key.in(q))
 	if b := s.batches.WithSerial(holder.Batch); b != nil && holder.ID.Index <= b.QueuedUpToIndex {
 		return holder, false
 	}
@@ -103,7 +105,7 @@ func holdKey(s *State, q *queue, key *uniqueKey, id store.ID, member link) {
 	}
 	s.unique.Forget(holder.ID)
 	next := jobkey.Job{Generation: q.newest().serial, ID: id, JobID: key.jobID, Batch: member.batch()}
-	s.unique.Add(q.vhost.name, jobkey.Key{Queue: q.serial, Hash: key.hash}, next)
+	s.unique.Add(q.vhost.name, key.in(q), next)
 }
 
 // takeUniqueKey takes the key of a message that is about to be moved. It returns nil if there is

@@ -180,7 +180,7 @@ func (s *State) rerouteTxPublish(ch *channel, c *command.Publish, plan *publishP
 	}
 	plan.describe(causeCommit, v, c)
 	if x := plan.dedup.exchange; s.checksIDsAt(x) {
-		plan.duplicateID = x.ids.has(plan.id, s.env.NowMillis)
+		plan.duplicateID = x.ids.isDuplicate(s, plan.id)
 	}
 	if plan.duplicateSequence || plan.duplicateID {
 		return

@@ -50,6 +50,10 @@ type txOverlay struct {
 	deltas       map[uint64]*txDelta // by serial of the exchange or queue
 	// replaceable maps each debounce series in the transaction to the usage of its waiting job.
 	replaceable map[jobkey.Key]Usage
+
+	requests     map[dedupID]bool    // the idempotency keys of the publishes
+	takenKeys    map[jobkey.Key]bool // their unique keys
+	endedHolders map[store.ID]bool   // the stored jobs that give up their unique keys
 }
 
 // txRules selects how a transaction is validated. The rules depend on the feature level, because
@@ -89,7 +93,8 @@ func (s *State) newTxOverlay(ch *channel, requireRoute bool, r txRules) *txOverl
 	return &txOverlay{
 		state: s, channel: ch, requireRoute: requireRoute, rules: r, budget: s.env.Budget, deadQueue: ch.session.vhost.queues[DeadQueue] != nil,
 		settled: make(map[uint64]struct{}), producers: make(map[string]*sequenceWindow), deltas: make(map[uint64]*txDelta),
-		newBatches: make(map[string]bool),
+		newBatches: make(map[string]bool), requests: make(map[dedupID]bool),
+		takenKeys: make(map[jobkey.Key]bool), endedHolders: make(map[store.ID]bool),
 	}
 }
 
@@ -126,8 +131,9 @@ func (o *txOverlay) settle(req *settleRequest) {
 func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishPlan) *refusal {
 	plan.describe(causeTransaction, v, c)
 	x := plan.dedup.exchange
-	plan.duplicateID = o.state.checksIDsAt(x) && (x.ids.has(plan.id, o.state.env.NowMillis) || o.delta(x.serial).ids[plan.id] > 0)
-	taken := plan.duplicateID || plan.isRepeated || plan.routed > 0 || !c.Mandatory || o.reachesDeadQueue(v, c, plan)
+	plan.duplicateID = o.state.checksIDsAt(x) && (x.ids.isDuplicate(o.state, plan.id) || o.delta(x.serial).ids[plan.id] > 0)
+	isRepeated := plan.isRepeated || plan.hasRequest && o.requests[plan.requestID]
+	taken := plan.duplicateID || isRepeated || plan.routed > 0 || !c.Mandatory || o.reachesDeadQueue(v, c, plan)
 	if !taken && o.requireRoute {
 		o.state.reportLoss(v, unroutableLoss(v, plan.exchange, &plan.content, o.publishes))
 		return noRoute(plan.exchange, c.RoutingKey, v)
@@ -135,8 +141,11 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 	if taken && plan.sequence.Number != 0 {
 		o.recordSequence(&plan.sequence)
 	}
-	if plan.duplicateID || plan.isRepeated || !taken {
+	if plan.duplicateID || isRepeated || !taken {
 		return nil
+	}
+	if plan.hasRequest && plan.routed > 0 {
+		o.requests[plan.requestID] = true
 	}
 	plan.overlay, plan.earlier = o, &o.earlier
 	o.state.admit(&plan.arrival)
@@ -166,17 +175,17 @@ func (o *txOverlay) checkLimits(a *arrival) *refusal {
 	if x := a.dedup.exchange; o.state.checksIDsAt(x) && !o.addID(x.serial, a.dedup.id, x.ids, 0, x.ids.Size) {
 		return refuse(PreconditionFailed, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.Deduplication))
 	}
-	if a.hasKeys() { // A duplicate counts too, because only the execution finds it.
-		if r := checkRoomForKeys(o.state, a); r != nil {
-			return asChannelError(r)
-		}
-	}
 	o.copies += len(a.queues)
 	if r := o.state.checkTxCopies(o.copies); r != nil {
 		return r
 	}
 	if reason := o.state.checkStreamCopies(a); reason != "" {
 		return refuse(PreconditionFailed, "%s", reason)
+	}
+	if a.hasKeys() {
+		if r := o.admitKeys(a); r != nil {
+			return asChannelError(r)
+		}
 	}
 	return nil
 }
@@ -224,11 +233,12 @@ func (o *txOverlay) reachesDeadQueue(v *vhost, c *command.Publish, plan *publish
 // enqueue adds a message to a queue's delta, unless it is a duplicate. It refuses the message if
 // the queue, its ID cache or the message's key would be full.
 func (o *txOverlay) enqueue(q *queue, a *arrival, finder *keyFinder) *refusal {
+	if o.duplicatesID(q, a) {
+		return nil
+	}
 	id, c := a.dedup.id, &a.content
 	if o.state.checksIDsOf(q) && id != (dedupID{}) {
-		if id = q.scopedID(id, c.Properties); o.hasID(q, id) {
-			return nil
-		}
+		id = q.scopedID(id, c.Properties)
 		if !o.addID(q.serial, id, q.ids, len(q.newest().ids), q.args.Deduplication.Size) {
 			return refuse(PreconditionFailed, "%s", tooManyIDs(queueLabel(q.name, q.vhost), &q.args.Deduplication))
 		}
@@ -302,13 +312,17 @@ func (o *txOverlay) addToKey(q *queue, key store.KeyID) {
 	c.keys[key]++
 }
 
-// hasID reports whether a message with the given ID would be a duplicate in the queue.
-func (o *txOverlay) hasID(q *queue, id dedupID) bool {
+// duplicatesID reports whether the deduplication ID of an arrival makes it a duplicate in the queue.
+func (o *txOverlay) duplicatesID(q *queue, a *arrival) bool {
+	if !o.state.checksIDsOf(q) || a.dedup.id == (dedupID{}) {
+		return false
+	}
+	id := q.scopedID(a.dedup.id, a.content.Properties)
 	if o.rules != txRulesExact || q.ids != nil {
-		return q.hasID(id, o.state.env.NowMillis) || o.delta(q.serial).ids[id] > 0
+		return q.hasID(o.state, id) || o.delta(q.serial).ids[id] > 0
 	}
 	o.resolvePending()
-	return q.newest().ids[id]+o.delta(q.serial).ids[id] > 0
+	return q.countOriginals(o.state, id)+o.delta(q.serial).ids[id] > 0
 }
 
 // addID adds a new deduplication ID to the delta of an exchange or a queue. w is the object's ID
@@ -401,6 +415,7 @@ func (o *txOverlay) resolveDelivery(e store.Entry, end *settlement) {
 	case dispositionRemove:
 		o.acked.Add(s.store.UsageOf(info.Message))
 	}
+	o.forgetKey(info.ID)
 	if q != nil && q.newest() == gen && gen.ids != nil && !s.running.Get(info.Hold.Delivery).FreedID {
 		o.countID(q, s.content(info).Properties, -1)
 	}

@@ -42,6 +42,8 @@ type vhostBatches struct {
 	byName map[string]*Batch
 	open   list.List // those that have not ended, in order of creation
 	ended  list.List // in the order in which they have ended
+
+	canceledWhenSealed map[uint64]*Batch // by serial
 }
 
 // NewTable returns an empty table.
@@ -66,6 +68,15 @@ func (t *Table) WithSerial(serial uint64) *Batch { return t.bySerial[serial] }
 // WithJob returns the batch whose completion job has the given ID, or nil.
 func (t *Table) WithJob(id store.ID) *Batch { return t.byJob[id] }
 
+// CanceledWhenSealed returns, by serial, the batches whose completion job was dropped on arrival as
+// a member of a canceled batch. The caller must not modify the result.
+func (t *Table) CanceledWhenSealed(vhost string) map[uint64]*Batch {
+	if v := t.vhosts[vhost]; v != nil {
+		return v.canceledWhenSealed
+	}
+	return nil
+}
+
 // Create adds a batch. The caller must have checked that its name is new, and called CheckRoom.
 func (t *Table) Create(vhost string, name []byte, creator auth.Actor) *Batch {
 	t.makeRoom(vhost)
@@ -82,13 +93,21 @@ func (t *Table) Create(vhost string, name []byte, creator auth.Actor) *Batch {
 func (t *Table) add(b *Batch) {
 	v := t.vhosts[b.VHost]
 	if v == nil {
-		v = &vhostBatches{byName: map[string]*Batch{}}
+		v = &vhostBatches{byName: map[string]*Batch{}, canceledWhenSealed: map[uint64]*Batch{}}
 		t.vhosts[b.VHost] = v
 	}
 	v.byName[b.Name], t.bySerial[b.Serial] = b, b
-	b.element = v.listOf(b).PushBack(b)
+	v.push(b)
 	t.host.Meter(b.VHost).Add(kernel.Batches, memoryBytes)
 	t.env.MarkDirty(b)
+}
+
+// push appends a batch to the list for its state.
+func (v *vhostBatches) push(b *Batch) {
+	b.element = v.listOf(b).PushBack(b)
+	if b.QueuedUpToIndex != 0 && b.JobQueue == "" {
+		v.canceledWhenSealed[b.Serial] = b
+	}
 }
 
 func (v *vhostBatches) listOf(b *Batch) *list.List {
@@ -102,6 +121,7 @@ func (t *Table) remove(b *Batch) {
 	v := t.vhosts[b.VHost]
 	v.listOf(b).Remove(b.element)
 	delete(v.byName, b.Name)
+	delete(v.canceledWhenSealed, b.Serial)
 	if len(v.byName) == 0 {
 		delete(t.vhosts, b.VHost)
 	}
@@ -211,7 +231,7 @@ func (t *Table) End(b *Batch, outcome Outcome) {
 	if outcome == Abandoned && b.IsCanceled() { // Its members are about to be canceled.
 		b.Canceled, b.Pending = b.Canceled+b.Pending, 0
 	}
-	b.element = v.ended.PushBack(b)
+	v.push(b)
 	t.env.Disarm(b)
 	t.env.Arm(b, kernel.AddMillis(b.EndedMillis, KeepMillis))
 }

@@ -4,6 +4,7 @@ package conformance
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -21,29 +22,38 @@ const manyChannels, fewerChannels = "j < 10000;", "j < 1000;"
 func suiteAMQP091() Suite {
 	return goTests{
 		suite: "amqp091-go", module: "github.com/rabbitmq/amqp091-go", version: "v1.17.0", tags: "integration", levels: 1,
-		patch: replaceInIntegration(`== "RabbitMQ"`, `!= ""`, manyChannels, fewerChannels),
+		patch: patchGoClient(`== "RabbitMQ"`, `!= ""`, manyChannels, fewerChannels),
 		// Each recovery test waits ten seconds for RabbitMQ's management API, so the timeout is
 		// long.
 	}.Suite("The client's own tests, including its integration tests", 10*time.Minute)
 }
 
-// replaceInIntegration returns a patch that replaces strings in integration_test.go. The arguments
-// are pairs of old and new strings, and each old string must occur.
-func replaceInIntegration(changes ...string) func(string) error {
+// patchGoClient returns a patch that makes the given changes in integration_test.go.
+//
+// It also fixes a test that selects between a closed channel and a timer of one millisecond. On a
+// busy machine, both can be ready, and Go then picks one at random.
+func patchGoClient(changes ...string) func(string) error {
 	return func(dir string) error {
-		file := filepath.Join(dir, "integration_test.go")
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return err
-		}
-		for k := 0; k < len(changes); k += 2 {
-			if !bytes.Contains(text, []byte(changes[k])) {
-				return fmt.Errorf("cannot patch %s: it no longer contains %s", file, changes[k])
-			}
-			text = bytes.ReplaceAll(text, []byte(changes[k]), []byte(changes[k+1]))
-		}
-		return os.WriteFile(file, text, 0o644)
+		return errors.Join(
+			replaceInFile(filepath.Join(dir, "integration_test.go"), changes...),
+			replaceInFile(filepath.Join(dir, "client_test.go"), "case <-time.After(time.Millisecond):", "default:"),
+		)
 	}
+}
+
+// replaceInFile takes pairs of old and new strings. Each old string must occur.
+func replaceInFile(file string, changes ...string) error {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	for k := 0; k < len(changes); k += 2 {
+		if !bytes.Contains(text, []byte(changes[k])) {
+			return fmt.Errorf("cannot patch %s: it no longer contains %s", file, changes[k])
+		}
+		text = bytes.ReplaceAll(text, []byte(changes[k]), []byte(changes[k+1]))
+	}
+	return os.WriteFile(file, text, 0o644)
 }
 
 // suiteStreadway runs the tests of amqp091-go's predecessor, which many programs still use.
@@ -51,7 +61,7 @@ func suiteStreadway() Suite {
 	return goTests{suite: "streadway-amqp", module: "github.com/streadway/amqp", version: "v1.1.0", tags: "integration", levels: 1,
 		// TestTLSHandshake is skipped. It needs no broker, and panics because it logs after the
 		// test has ended.
-		patch: replaceInIntegration(manyChannels, fewerChannels), args: []string{"-test.skip=^TestTLSHandshake$"}}.
+		patch: patchGoClient(manyChannels, fewerChannels), args: []string{"-test.skip=^TestTLSHandshake$"}}.
 		Suite("The client's own tests, including its integration tests", 4*time.Minute)
 }
 

@@ -245,6 +245,18 @@ func TestQuestionsFindTheirPage(t *testing.T) {
 		"get job id inside the task":          "jobs/worker",
 		"nginx reverse proxy":                 "operations/web-ui",
 		"DoesNotExist in task race condition": "clients/django",
+
+		"run worker as systemd service":             "jobs/worker",
+		"how much RAM and CPU does the broker need": "operations/sizing",
+		"pass request id to job logs":               "jobs/middleware",
+		"are job arguments encrypted at rest":       "jobs/enqueue",
+		"find all jobs for an order id":             "jobs/find",
+		"cpu heavy job blocks node event loop":      "jobs/worker",
+		"nestjs inject service into handler":        "clients/typescript",
+		"rotate broker password without downtime":   "operations/users",
+		"who deleted a job audit log":               "jobs/manage",
+		"self signed certificate error in worker":   "operations/tls",
+		"rename a task safely":                      "jobs/worker",
 	} {
 		var found []string
 		for _, r := range m.Search(question) {

@@ -28,9 +28,8 @@ func (s *State) setMessagesBack(back kernel.SetBack, deliveryBefore uint64) {
 	byMillis := back.ToMillis - back.FromMillis
 	everyMessage := func(*store.Info) bool { return true }
 	s.eachMessage(everyMessage, func(gen *generation, e store.Entry, info *store.Info) {
-		arrivedAhead := info.ID.Index == s.index || s.timeIndex.timeOf(info.ID.Index) > back.ToMillis
 		waitsForKey := !info.Delayed && s.store.Note(e, store.FirstDue) > back.FromMillis // see keyOpensMillis
-		if arrivedAhead && !waitsForKey {
+		if s.arrivedAhead(info, back) && !waitsForKey {
 			s.moveDeadlines(gen, e, info, byMillis)
 		}
 		isRetry := info.Delayed && !isFirstWait(info) && info.Delay.Postponed == 0
@@ -45,7 +44,41 @@ func (s *State) setMessagesBack(back kernel.SetBack, deliveryBefore uint64) {
 			gen.messages.SetNote(e, store.FirstDue, back.ToMillis)
 		}
 	})
+	s.setKeyWaitsBack(back)
 	s.timeIndex.setBack(back.ToMillis)
+}
+
+func (s *State) arrivedAhead(info *store.Info, back kernel.SetBack) bool {
+	return info.ID.Index == s.index || s.timeIndex.timeOf(info.ID.Index) > back.ToMillis
+}
+
+// setKeyWaitsBack adapts the messages whose limits start only when a scheduled job of their ordered
+// key is due. That start moves back no further than the scheduled jobs have moved.
+func (s *State) setKeyWaitsBack(back kernel.SetBack) {
+	type queueKey struct {
+		queue *queue
+		key   store.KeyID
+	}
+	lastDueMillis := map[queueKey]int64{}
+	s.eachMessage(isScheduled, func(gen *generation, e store.Entry, info *store.Info) {
+		key, _ := s.store.EntryKey(e)
+		at := queueKey{gen.queue, key}
+		lastDueMillis[at] = max(lastDueMillis[at], info.Delay.DueMillis)
+	})
+	arrivedAhead := func(info *store.Info) bool { return s.arrivedAhead(info, back) }
+	s.eachMessage(arrivedAhead, func(gen *generation, e store.Entry, info *store.Info) {
+		opensMillis := s.store.Note(e, store.FirstDue)
+		if opensMillis <= back.FromMillis {
+			return
+		}
+		key, _ := s.store.EntryKey(e)
+		blockedMillis := min(opensMillis, lastDueMillis[queueKey{gen.queue, key}])
+		movedMillis := max(back.Of(opensMillis), blockedMillis)
+		gen.messages.SetNote(e, store.FirstDue, movedMillis)
+		if !info.Delayed {
+			gen.messages.MoveDeadlines(e, movedMillis-opensMillis, false)
+		}
+	})
 }
 
 // eachMessage calls f for the messages that match, in all states. f may change the message.

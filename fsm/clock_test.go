@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
@@ -142,6 +143,28 @@ func TestClockBackKeepsDurationsAndAbsoluteTimes(t *testing.T) {
 	}
 	if o, _ := d.state.Origin(driverOrigin.Node); o.Open {
 		t.Error("the clients are still connected")
+	}
+}
+
+func TestClockBackMovesATTLWithTheJobThatHoldsUpItsKey(t *testing.T) {
+	d := newClockDriver(t)
+	arguments := table(append(orderedByRoutingKey(), "x-message-ttl", int32(1000))...)
+	relative := []any{content.HeaderRunIn, int64(2 * hourMillis)}
+	absolute := []any{content.HeaderRunAt, d.nowMillis + hourMillis}
+	for queue, scheduled := range map[string][][]any{"relative": {relative}, "absolute": {absolute}, "both": {absolute, relative}} {
+		d.apply(durableQueue(queue, arguments))
+		for _, headers := range scheduled {
+			d.apply(jobWithHeaders(queue, "scheduled", headers...))
+		}
+		d.apply(publishTo(queue, 0, "behind"))
+	}
+	d.step(command.StepBack, -8*hourMillis, 0)
+	for queue, want := range map[string]int64{"relative": 2 * hourMillis, "absolute": 9 * hourMillis, "both": 9 * hourMillis} {
+		messages := d.messages(queue)
+		i := slices.IndexFunc(messages, func(m MessageView) bool { return string(m.Body) == "behind" })
+		if got := messages[i].ExpiresMillis - d.nowMillis; got != want+1000 {
+			t.Errorf("the message in %s expires in %d ms, want %d", queue, got, want+1000)
+		}
 	}
 }
 

@@ -157,7 +157,7 @@ func (s *scenario) isDuplicateOf(m, other *scenarioMessage) bool {
 	if !isNew || !q.deduplicates || m.deduplicationID == "" || m.deduplicationID != other.deduplicationID {
 		return false
 	}
-	if other.isCanceled {
+	if other.isCanceled && !other.isRestart {
 		return false
 	}
 	if q.cacheMillis != 0 {

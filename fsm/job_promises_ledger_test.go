@@ -48,6 +48,7 @@ type scenarioMessage struct {
 	isUnacked                 bool // in the latest listing
 	isDuplicate               bool
 	isCanceled                bool // while it was expected
+	isRestart                 bool // it is a copy that was published after the last cancellation of its job
 }
 
 func (m *scenarioMessage) String() string {

@@ -173,6 +173,9 @@ func (s *scenario) cancel(j *scenarioJob) {
 	for _, found := range s.search(JobSearch{Who: inRoot(""), ID: j.id}) {
 		s.note("an operator cancels %s in %s", j.id, found.Queue)
 		j.isCanceled, j.hadTrouble = true, true
+		for _, m := range s.published {
+			m.isRestart = m.isRestart && m.job != j
+		}
 		s.mustSend(cancellationOf(found))
 	}
 }

@@ -155,6 +155,7 @@ func findOriginal(s *State, ch *channel, plan *publishPlan, found *content.Summa
 		return best, false
 	}
 	bestRank := -1
+	var fitting []original // those that have bestRank
 	for _, e := range s.running.Watched(plan.vhost.name, id) {
 		info := s.store.Info(e)
 		from := original{entry: e, delivery: info.Hold.Delivery, queue: s.generations[info.Queue].queue, isTask: isTask}
@@ -166,12 +167,27 @@ func findOriginal(s *State, ch *channel, plan *publishPlan, found *content.Summa
 		switch rank := from.rank(); {
 		case from.next == 0:
 		case rank > bestRank:
-			best, bestRank, ok = from, rank, true
+			fitting, bestRank = append(fitting[:0], from), rank
 		case rank == bestRank:
-			ok = false
+			fitting = append(fitting, from)
 		}
 	}
-	return best, ok
+	return chooseOriginal(s, fitting)
+}
+
+// chooseOriginal chooses among the running jobs that fit a copy equally well. A job can run twice in
+// one queue, for example after a replay of an attempt that has already been retried. Both then do
+// the same work, so the copy continues the one that is a member of a batch.
+func chooseOriginal(s *State, fitting []original) (chosen original, ok bool) {
+	inOtherQueue := func(o original) bool { return o.queue != fitting[0].queue }
+	isNoMember := func(o original) bool { return linkOf(s, o.entry).state() != batch.Pending }
+	if len(fitting) > 1 && !slices.ContainsFunc(fitting, inOtherQueue) {
+		fitting = slices.DeleteFunc(fitting, isNoMember)
+	}
+	if len(fitting) != 1 {
+		return chosen, false
+	}
+	return fitting[0], true
 }
 
 // rank says how well a running job fits a copy.

@@ -144,6 +144,18 @@ func TestRetryOfAJobThatRunsInSeveralQueues(t *testing.T) {
 	}
 }
 
+func TestRetryOfAMemberThatAlsoRunsOutsideItsBatch(t *testing.T) {
+	for queue, want := range map[string]string{"q": "pending=1", "other": "failed=1"} {
+		d := newNewestBatchDriver(t, argDeduplication, true) // Such a queue watches all of its jobs.
+		d.apply(durableQueue("other", table(argDeduplication, true)))
+		twin := celeryTask("t", 0)
+		twin.RoutingKey = []byte(queue)
+		d.apply(twin, celeryTask("t", 0, content.HeaderBatch, "b"), getFrom(queue), getFrom("q"))
+		d.apply(celeryTask("t", 1), nackAll(false))
+		d.wantBatch("b", want)
+	}
+}
+
 func TestTransactionSettlesAJobBeforeItPublishesTheRetry(t *testing.T) {
 	d := newNewestBatchDriver(t)
 	d.apply(batchMember("q", "a"), batchMember("q", "b"), batchMember("q", "c"), getFrom("q"), getFrom("q"), getFrom("q"))

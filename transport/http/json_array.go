@@ -10,6 +10,7 @@ type arrayWriter struct {
 	w        io.Writer
 	buffer   []byte
 	hasItems bool
+	err      error // from the last write by add
 }
 
 func newArrayWriter(w io.Writer) *arrayWriter { return &arrayWriter{w: w, buffer: []byte{'['}} }
@@ -20,7 +21,7 @@ func (a *arrayWriter) add(o object) {
 	}
 	a.buffer, a.hasItems = o.appendJSON(a.buffer), true
 	if len(a.buffer) > streamFlushBytes {
-		a.w.Write(a.buffer)
+		_, a.err = a.w.Write(a.buffer)
 		a.buffer = a.buffer[:0]
 	}
 }

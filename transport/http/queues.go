@@ -83,12 +83,13 @@ func (h *queueHandlers) sortedQueues(r *request, names []fsm.ObjectName) []fsm.O
 	if path == sortByTrouble {
 		paths, found = troubleColumns, h.monitor.Work()
 	}
-	h.eachQueue(r, names, paths, func(q *fsm.QueueDetail, o object) {
+	h.eachQueue(r, names, paths, func(q *fsm.QueueDetail, o object) bool {
 		by, _ := o.get(path)
 		if path == sortByTrouble {
 			by = troubleScore(o, findingsOfQueue(found, q))
 		}
 		keyed = append(keyed, sortItem{queueNameOf(q), by})
+		return true
 	})
 	sortBy(r, keyed, func(p sortItem) any { return p.by })
 	names = names[:0]
@@ -114,14 +115,20 @@ func (h *queueHandlers) visibleQueueNames(r *request) []fsm.ObjectName {
 
 func (h *queueHandlers) queueObjects(r *request, names []fsm.ObjectName) []object {
 	items := make([]object, 0, len(names))
-	h.eachQueue(r, names, r.columnPaths(), func(_ *fsm.QueueDetail, o object) { items = append(items, o) })
+	h.eachQueue(r, names, r.columnPaths(), func(_ *fsm.QueueDetail, o object) bool {
+		items = append(items, slices.Clone(o))
+		return true
+	})
 	return items
 }
 
 // eachQueue builds the JSON object of each queue and passes it to f. It skips expensive fields that
 // the column paths do not need. A nil paths selects all default fields. QueueDetail.Held is the
 // number of unacked messages.
-func (h *queueHandlers) eachQueue(r *request, names []fsm.ObjectName, paths []string, f func(q *fsm.QueueDetail, o object)) {
+//
+// It stops if f returns false. The object is reused for the next queue, so f must clone it to keep
+// it. The garbage of a long list could otherwise outrun the collector and raise the memory alarm.
+func (h *queueHandlers) eachQueue(r *request, names []fsm.ObjectName, paths []string, f func(q *fsm.QueueDetail, o object) bool) {
 	nodes := h.nodes.members(r)
 	rates := h.broker.Rates()
 	noStats, withTotals := disableStatsParam.get(r), queueTotalsParam.get(r)
@@ -141,9 +148,12 @@ func (h *queueHandlers) eachQueue(r *request, names []fsm.ObjectName, paths []st
 	}
 	// All ages refer to one instant, so that they can be compared.
 	now := r.clusterTime()
+	o := make(object, 0, queueFieldsHint)
 	for chunk := range slices.Chunk(names, queueChunkSize) {
-		for _, q := range h.broker.QueueDetails(chunk) {
-			o := queueBasics(&q, &nodes)
+		details := h.broker.QueueDetails(chunk)
+		for i := range details {
+			q := &details[i]
+			o = appendQueueBasics(o[:0], q, &nodes)
 			ready := q.Ready
 			if q.Stream != nil {
 				ready = int(q.Stream.Messages()) // as in RabbitMQ, although none of them is a waiting job
@@ -151,12 +161,12 @@ func (h *queueHandlers) eachQueue(r *request, names []fsm.ObjectName, paths []st
 			switch queueRates := rates.Of(q.Serial); {
 			case !noStats:
 				o = append(o, r.lengthSamples(messageCounts(ready, q.Held, &queueRates))...)
-				o = appendQueueStats(o, &q, pagedOut[q.Serial], now)
+				o = appendQueueStats(o, q, pagedOut[q.Serial], now)
 				if q.Failure != "" && r.readDenied(fsm.ObjectName{VHost: q.VHost, Name: q.Name}) != "" {
 					// A failure reason can reveal message contents.
 					q.Failure = ""
 				}
-				o = append(appendJobFields(o, &q, now), backlogFields(&q, &queueRates, now)...)
+				o = append(appendJobFields(o, q, now), backlogFields(q, &queueRates, now)...)
 				if wantsMessageStats {
 					o = append(o, field{"message_stats", talliedStats(queueCounters, q.Meter.Counts, queueRates, tallies[q.Serial])})
 				}
@@ -167,9 +177,11 @@ func (h *queueHandlers) eachQueue(r *request, names []fsm.ObjectName, paths []st
 				o = append(o, field{"ready_history", readyHistory(h.broker.History(), q.Serial)})
 			}
 			if wantsFindings {
-				o = append(o, field{findingsColumn, findingLabels(findingsOfQueue(found, &q))})
+				o = append(o, field{findingsColumn, findingLabels(findingsOfQueue(found, q))})
 			}
-			f(&q, o)
+			if !f(q, o) {
+				return
+			}
 		}
 	}
 }
@@ -196,15 +208,17 @@ func (l queueStream) memoryBytes() int {
 	return cap(l.names)*64 + min(len(l.names), queueChunkSize)*(2<<10)
 }
 
-// writeTo implements streamedBody.
+// writeTo implements streamedBody. It stops when a write fails, so that disconnecting a slow client
+// frees the memory that other requests are waiting for.
 func (l queueStream) writeTo(w io.Writer) {
 	array := newArrayWriter(w)
 	paths := l.request.columnPaths()
-	l.handlers.eachQueue(l.request, l.names, paths, func(_ *fsm.QueueDetail, o object) {
+	l.handlers.eachQueue(l.request, l.names, paths, func(_ *fsm.QueueDetail, o object) bool {
 		if paths != nil {
 			o = o.pick(paths)
 		}
 		array.add(o)
+		return array.err == nil
 	})
 	array.finish()
 }
@@ -212,9 +226,8 @@ func (l queueStream) writeTo(w io.Writer) {
 // queueFieldsHint is the approximate number of fields in a queue object.
 const queueFieldsHint = 69
 
-// queueBasics returns the fields of a queue that are not statistics.
-func queueBasics(q *fsm.QueueDetail, nodes *memberList) object {
-	o := make(object, 0, queueFieldsHint)
+// appendQueueBasics appends the fields of a queue that are not statistics to o.
+func appendQueueBasics(o object, q *fsm.QueueDetail, nodes *memberList) object {
 	o = append(o, object{
 		{"name", q.Name},
 		{"vhost", q.VHost},

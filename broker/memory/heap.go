@@ -34,6 +34,7 @@ const (
 
 	heapSpareBytes     = 16 << 20 // growth that is always allowed between two collections
 	heapLimitPercent   = 90       // the heap may fill the process up to this share of its limit
+	heapMarginDivisor  = 16       // the heap leaves the watermark divided by this unused
 	scanGrowthFactor   = 8        // the heap may grow by this multiple of its scannable size
 	scanGrowthDivisor  = 16       // but by at most its limit divided by this
 	collectPause       = time.Second
@@ -91,11 +92,16 @@ func growthPercent(liveBytes, recordBytes, leastBytes int64) int {
 // heapLimit returns the part of the watermark that the rest of the process does not use. The result
 // stays far enough above the live heap to avoid back-to-back collections, unless the process is
 // near its hard limit.
+//
+// Garbage fills a large heap up to its limit, which is a soft one. The limit therefore leaves a
+// margin, larger than the one by which memory must recover to clear the alarm. Otherwise garbage
+// alone would raise the alarm and keep it active.
 func heapLimit(u Usage, watermarkBytes, mappedBytes, liveBytes int64) int64 {
 	outside := max(0, u.OwnBytes-mappedBytes)
+	target := watermarkBytes - watermarkBytes/heapMarginDivisor - outside
 	least := liveBytes + liveBytes/4 + heapSpareBytes
 	most := u.LimitBytes/100*heapLimitPercent - outside
-	return max(min(max(watermarkBytes-outside, least), most), liveBytes+heapSpareBytes/4)
+	return max(min(max(target, least), most), liveBytes+heapSpareBytes/4)
 }
 
 // Collect returns the heap's free memory to the operating system, unless it has done so recently.

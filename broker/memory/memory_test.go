@@ -153,7 +153,8 @@ func TestHeapLimit(t *testing.T) {
 	for name, c := range map[string]struct {
 		own, mapped, live, want int64 // in MiB
 	}{
-		"the heap gets the unused part of the watermark": {own: 100, mapped: 40, live: 20, want: 600 - 60},
+		"the heap gets the unused part of the watermark": {own: 100, mapped: 40, live: 20, want: 600 - 38 - 60},
+		"garbage stays below the watermark":              {own: 600, mapped: 600, live: 350, want: 600 - 38},
 		"bodies above the watermark":                     {own: 660, mapped: 40, live: 20, want: 20 + 5 + 16},
 		"the process's limit is near":                    {own: 900, mapped: 60, live: 40, want: 900 - 840},
 		"the process's limit is reached":                 {own: 950, mapped: 50, live: 40, want: 40 + 4},

@@ -38,6 +38,7 @@ const (
 	scanGrowthFactor   = 8        // the heap may grow by this multiple of its scannable size
 	scanGrowthDivisor  = 16       // but by at most its limit divided by this
 	collectPause       = time.Second
+	collectPauseMax    = 10 * time.Second
 	collectPauseFactor = 20 // the pause after Collect, as a multiple of its duration
 )
 
@@ -112,5 +113,12 @@ func (h *Heap) Collect() {
 		return
 	}
 	debug.FreeOSMemory()
-	h.nextCollect = time.Now().Add(max(collectPause, collectPauseFactor*time.Since(began)))
+	h.nextCollect = time.Now().Add(pauseAfterCollect(time.Since(began)))
+}
+
+// pauseAfterCollect returns the pause after a collection of the given duration. It has an upper
+// bound, because a node whose publishers are blocked allocates too little to start a collection.
+// Garbage then keeps the alarm active for the whole pause.
+func pauseAfterCollect(took time.Duration) time.Duration {
+	return min(max(collectPause, collectPauseFactor*took), collectPauseMax)
 }

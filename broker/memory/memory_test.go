@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 )
 
 var _ flag.Value = (*Watermark)(nil)
@@ -177,6 +178,18 @@ func TestLongCollectionsAreRarer(t *testing.T) {
 	for _, c := range []struct{ liveMiB, recordsMiB, leastMiB, percent int64 }{{50, 0, 20, 100}, {50, 0, 150, 300}, {50, 0, 900, 400}, {1000, 950, 200, 20}} {
 		if got := growthPercent(c.liveMiB<<20, c.recordsMiB<<20, c.leastMiB<<20); got != int(c.percent) {
 			t.Errorf("growthPercent(%+v) = %d, want %d", c, got, c.percent)
+		}
+	}
+}
+
+func TestThePauseAfterACollectionIsBounded(t *testing.T) {
+	for took, want := range map[time.Duration]time.Duration{
+		time.Millisecond:       time.Second,
+		100 * time.Millisecond: 2 * time.Second,
+		2 * time.Second:        10 * time.Second,
+	} {
+		if got := pauseAfterCollect(took); got != want {
+			t.Errorf("pauseAfterCollect(%v) = %v, want %v", took, got, want)
 		}
 	}
 }

@@ -135,7 +135,9 @@ func (p *Pipeline) cutRing() {
 func (p *Pipeline) newBatch(size int) *batch {
 	b := &batch{}
 	if k := len(p.freeBatches); k > 0 {
-		b, p.freeBatches = p.freeBatches[k-1], p.freeBatches[:k-1]
+		b = p.freeBatches[k-1]
+		p.freeBatches[k-1] = nil // The slot would keep b alive if it grows too large for reuse.
+		p.freeBatches = p.freeBatches[:k-1]
 	}
 	if cap(b.item) < size {
 		b.item = make([]byte, 0, size+size/8+128)

@@ -60,6 +60,9 @@ const (
 )
 
 func (k fileKind) freeze(ctx context.Context, a *Arena, n *harness.Node) (healFunc, error) {
+	if err := a.awaitFollowing(ctx); err != nil {
+		return nil, err
+	}
 	others := a.otherActiveNodes(n)
 	clients, err := connectBystanders(ctx, others)
 	if err != nil {
@@ -85,6 +88,20 @@ func (k fileKind) freeze(ctx context.Context, a *Arena, n *harness.Node) (healFu
 	}
 	user.Go(func() { _ = k.use(ctx, n, other) }) // It fails if the node exits.
 	return heal, a.recordResponse(ctx, files, n, other)
+}
+
+// awaitFollowing waits until every active node has applied a command of its own. After the previous
+// fault, a node can be ready although it needs a snapshot. It does not use its log until that has
+// arrived, and then it disconnects its clients.
+func (a *Arena) awaitFollowing(ctx context.Context) error {
+	for _, n := range a.activeNodes() {
+		// Deleting a missing queue succeeds, and takes a log entry.
+		err := pollFor(ctx, readyTimeout, func(context.Context) error { return harness.DeleteQueue(n, freezeObject) })
+		if err != nil {
+			return fmt.Errorf("%s does not apply the log: %w", n.Name, err)
+		}
+	}
+	return nil
 }
 
 // recordResponse waits until a call on the files has blocked, and records how the node responds.

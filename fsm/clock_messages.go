@@ -52,8 +52,8 @@ func (s *State) arrivedAhead(info *store.Info, back kernel.SetBack) bool {
 	return info.ID.Index == s.index || s.timeIndex.timeOf(info.ID.Index) > back.ToMillis
 }
 
-// setKeyWaitsBack adapts the messages whose limits start only when a scheduled job of their ordered
-// key is due. That start moves back no further than the scheduled jobs have moved.
+// setKeyWaitsBack adjusts the messages that wait behind a scheduled job with the same ordered key.
+// Their time limits start when that job is due, so they move back no further than it has.
 func (s *State) setKeyWaitsBack(back kernel.SetBack) {
 	type queueKey struct {
 		queue *queue

@@ -66,11 +66,13 @@ func (s *scenario) observeQueues() {
 	waiting := map[*scenarioQueue]int64{} // the jobs that may have counted toward a length limit
 	for _, m := range s.published {
 		wasRunning := m.isUnacked && unacked[m]
-		m.isUnacked = unacked[m]
+		hasArrived := present[m] && !m.isPresent
+		m.isUnacked, m.isPresent = unacked[m], present[m]
 		if !m.isExpected {
 			continue
 		}
 		m.isCanceled = m.job.isCanceled || m.job.batch.wasCanceled()
+		m.isRestart = m.isRestart || hasArrived && m.isCanceled
 		for _, millis := range []int64{m.queue.ttlMillis, m.queue.retentionMillis} {
 			if millis != 0 {
 				m.limitMillis = min(m.limitMillis, millis)
@@ -137,10 +139,12 @@ func (s *scenario) substituteFor(m *scenarioMessage) (_ *scenarioJob, relation s
 	canSubstitute := func(other *scenarioMessage) bool {
 		return other.job != m.job && other.isConfirmed && !other.isDuplicate && other.arrivalMillis <= s.nowMillis
 	}
-	for _, other := range slices.Backward(s.published) {
-		if canSubstitute(other) && s.isDuplicateOf(m, other) {
-			m.isDuplicate = true
-			return other.job, "is a duplicate of"
+	for _, inSameBatch := range []bool{true, false} { // A move can give a queue several originals.
+		for _, other := range slices.Backward(s.published) {
+			if canSubstitute(other) && s.isDuplicateOf(m, other) && (other.job.batch == m.job.batch) == inSameBatch {
+				m.isDuplicate = true
+				return other.job, "is a duplicate of"
+			}
 		}
 	}
 	for _, other := range slices.Backward(s.published) {

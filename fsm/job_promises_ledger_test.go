@@ -48,7 +48,8 @@ type scenarioMessage struct {
 	isUnacked                 bool // in the latest listing
 	isDuplicate               bool
 	isCanceled                bool // while it was expected
-	isRestart                 bool // it is a copy that was published after the last cancellation of its job
+	isRestart                 bool // a copy, a replay or an undo has queued it after a cancellation
+	isPresent                 bool // in the latest listing
 }
 
 func (m *scenarioMessage) String() string {

@@ -187,6 +187,9 @@ func (s *scenario) cancelBatch(b *scenarioBatch) {
 	}
 	s.note("an operator cancels %s", b.name)
 	b.isCanceled = true
+	for _, m := range s.published {
+		m.isRestart = m.isRestart && m.job.batch != b
+	}
 	if s.level >= feature.LastingCancellation {
 		s.mustSend(&command.CancelBatch{Ref: driverSession, Serial: view.Serial})
 	}

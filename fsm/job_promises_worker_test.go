@@ -147,7 +147,6 @@ func (s *scenario) retryWithCopy(w *scenarioWorker) {
 	s.note("%s fails, and its framework retries it", m)
 	retry := s.newMessage(m.job, w.queue)
 	retry.isRetry = true
-	retry.isRestart = m.job.isCanceled && !m.job.isCelery
 	p, hasHeaders := s.copyOfRunning(w, 1)
 	if hasHeaders {
 		retry.debounceID = textField(p.Headers, content.HeaderDebounceID)

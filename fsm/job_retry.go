@@ -175,19 +175,26 @@ func findOriginal(s *State, ch *channel, plan *publishPlan, found *content.Summa
 	return chooseOriginal(s, fitting)
 }
 
-// chooseOriginal chooses among the running jobs that fit a copy equally well. A job can run twice in
-// one queue, for example after a replay of an attempt that has already been retried. Both then do
-// the same work, so the copy continues the one that is a member of a batch.
+// chooseOriginal breaks the tie when a copy could be the retry of several running jobs. A job can
+// run twice in one queue, for example after a replay of an attempt that has already been retried.
+// Both runs do the same work, so the one for which a batch is waiting counts as the original.
 func chooseOriginal(s *State, fitting []original) (chosen original, ok bool) {
 	inOtherQueue := func(o original) bool { return o.queue != fitting[0].queue }
-	isNoMember := func(o original) bool { return linkOf(s, o.entry).state() != batch.Pending }
 	if len(fitting) > 1 && !slices.ContainsFunc(fitting, inOtherQueue) {
-		fitting = slices.DeleteFunc(fitting, isNoMember)
+		fitting = slices.DeleteFunc(fitting, func(o original) bool {
+			return linkOf(s, o.entry).state() != batch.Pending || isRunningCanceled(s, o.entry)
+		})
 	}
 	if len(fitting) != 1 {
 		return chosen, false
 	}
 	return fitting[0], true
+}
+
+// isRunningCanceled reports whether a running job or its batch has been canceled.
+func isRunningCanceled(s *State, e store.Entry) bool {
+	b := s.batches.WithSerial(linkOf(s, e).batch())
+	return s.running.Get(s.store.Info(e).Hold.Delivery).Canceled || b != nil && b.IsCanceled()
 }
 
 // rank says how well a running job fits a copy.

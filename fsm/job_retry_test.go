@@ -156,6 +156,19 @@ func TestRetryOfAMemberThatAlsoRunsOutsideItsBatch(t *testing.T) {
 	}
 }
 
+func TestCanceledMemberDoesNotDropTheRetryOfItsResubmission(t *testing.T) {
+	for _, cancel := range []batchStep{
+		func(d *batchDriver) { d.cancelJob("t", cancelMarked) },
+		func(d *batchDriver) { d.markCanceled("b") },
+	} {
+		d := newNewestBatchDriver(t, argDeduplication, true)
+		d.apply(celeryTask("t", 0, content.HeaderBatch, "b"), getFrom("q"))
+		cancel(d)
+		d.apply(celeryTask("t", 0), getFrom("q"), celeryTask("t", 1), ackAll())
+		d.requireCounts("q", 1, 0)
+	}
+}
+
 func TestTransactionSettlesAJobBeforeItPublishesTheRetry(t *testing.T) {
 	d := newNewestBatchDriver(t)
 	d.apply(batchMember("q", "a"), batchMember("q", "b"), batchMember("q", "c"), getFrom("q"), getFrom("q"), getFrom("q"))

@@ -322,6 +322,12 @@ func TestEveryFieldIsClassifiedOverSeeds(t *testing.T) {
 	noteFilled(exact.state)
 	exact.nackDuringPurge()
 	noteFilled(exact.state)
+	// A random history rarely seals an inner batch after its outer batch was canceled.
+	nested := newNewestBatchDriver(t)
+	nested.apply(batchMember("done", "first"), innerMember("1"))
+	nested.markCanceled("b")
+	nested.apply(batchMember("done", "inner end", "x-after-batch", "inner"))
+	noteFilled(nested.state)
 
 	var empty []string
 	for _, seed := range fieldSeeds(t) {

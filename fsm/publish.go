@@ -125,6 +125,7 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 		}
 	}
 	if o != nil {
+		o.noteCancellation(v, c)
 		return o.validatePublish(v, &c.Publish, plan)
 	}
 	plan.describe(causePublish, v, &c.Publish)

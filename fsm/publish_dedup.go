@@ -144,11 +144,13 @@ func (s *State) addID(w *idWindow, id dedupID, owner idOwner, receipt Receipt) {
 	if s.diverged && (w.has(id, s.env.NowMillis) || w.full(s)) {
 		return
 	}
-	if owner != idFreed && w.has(id, s.env.NowMillis) && !w.isDuplicate(s, id) {
-		s.addID(w, id, idFreed, Receipt{}) // A member of a canceled batch had it.
-	}
 	s.expireIDs(w)
-	w.add(expiringID{id: id, untilMillis: w.nextExpiry(&s.env, owner), owner: owner}, receipt)
+	untilMillis := w.nextExpiry(&s.env, owner)
+	if owner != idFreed && untilMillis == w.expiries[id] && !w.isDuplicate(s, id) {
+		// A canceled batch's member has an element for this ID, and the times must differ.
+		untilMillis = kernel.AddMillis(untilMillis, 1)
+	}
+	w.add(expiringID{id: id, untilMillis: untilMillis, owner: owner}, receipt)
 	s.env.ArmExpiry(w, w.order[0].untilMillis)
 	s.env.MarkDirty(w)
 }

@@ -2,9 +2,9 @@ package fsm
 
 import "github.com/triagemq/triagemq/fsm/content"
 
-// No search follows the cancellation of an inner batch that is sealed after its outer batch was
-// canceled. Its members stay in their queues until they would be delivered, and never run. A job
-// that was dropped as a duplicate of one of them would be lost, so their IDs no longer count.
+// An inner batch that is sealed after its outer batch was canceled is canceled too, but no node
+// searches for its members. They stay in their queues until they would be delivered. Deduplication
+// ignores their IDs, because it would otherwise drop a new job in favor of one that never runs.
 //
 // A window does not know which members have finished already. It ignores their IDs too, because a
 // duplicate is better than a loss.
@@ -22,8 +22,8 @@ func (w *idWindow) isDuplicate(s *State, id dedupID) bool {
 // deduplication let several batches share an ID.
 const batchesPerIDMax = 64
 
-// countOriginals returns the number of messages that have an ID and can still run, in a queue
-// without a window. In doubt, it returns 0.
+// countOriginals counts the messages with this ID that can still run, in a queue without a window.
+// It returns 0 if too many batches share the ID.
 func (q *queue) countOriginals(s *State, id dedupID) int {
 	gen := q.newest()
 	count := gen.ids[id]
@@ -44,8 +44,8 @@ func (q *queue) countOriginals(s *State, id dedupID) int {
 	return count
 }
 
-// hasLostID reports whether the message with these properties is such a member, and another job has
-// taken over its ID. The window must have the ID.
+// hasLostID reports whether a message's batch was canceled when it was sealed, and another job now
+// owns its ID. The window must have the ID.
 func (w *idWindow) hasLostID(s *State, id dedupID, properties []byte) bool {
 	found, _ := content.Scan(properties)
 	owner := ownerOfID(s, w.vhost, &found)

@@ -3,15 +3,34 @@ package fsm
 import (
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
-// This file tracks the unique keys of a transaction during its validation. As outside a
-// transaction, a duplicate needs no room, and a job that ends makes room for another key.
+// This file tracks the unique keys of a transaction during its validation. The usual rules apply: a
+// duplicate counts toward no limit, and a job that ends frees its key.
 
-// admitKeys removes the queues in which an arrival will be a duplicate, and counts its keys.
+// noteCancellation checks whether a cancellation may drop a publish. Such a publish takes no key,
+// and can free those of an inner batch. From then on, duplicates therefore count toward the limits.
+func (o *txOverlay) noteCancellation(v *vhost, c *scannedPublish) {
+	s := o.state
+	if c.found.Batch {
+		name, _ := batchNameIn(c.found.Headers, content.HeaderBatch)
+		b := s.batches.Named(v.name, name)
+		o.doubtsKeys = o.doubtsKeys || b != nil && b.IsCanceled()
+	}
+	if c.found.Keys {
+		id, _, _ := copyIDOf(c.Properties)
+		for _, e := range s.running.Watched(v.name, id) {
+			o.doubtsKeys = o.doubtsKeys || isRunningCanceled(s, e)
+		}
+	}
+}
+
+// admitKeys removes the queues in which an arrival will be a duplicate, and reserves its unique key
+// in the others.
 func (o *txOverlay) admitKeys(a *arrival) *refusal {
-	if a.unique == nil || o.state.diverged {
+	if a.unique == nil || o.doubtsKeys || o.state.diverged {
 		return checkRoomForKeys(o.state, a)
 	}
 	o.resolvePending()

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
 )
 
 func trying(commands ...command.Command) *command.TryTx {
@@ -21,6 +22,32 @@ func TestDuplicatesInATransactionNeedNoRoomInTheQueue(t *testing.T) {
 			d.expectCode(trying(job("c")), OK, "")
 			d.wantQueue("q", "a")
 		})
+	}
+}
+
+func TestKeyOfADroppedPublishLetsNoJobIntoAFullQueue(t *testing.T) {
+	for _, header := range []string{content.HeaderUniqueKey, content.HeaderIdempotencyKey} {
+		for _, dropped := range []*command.Publish{batchMember("q", "member", header, "7"), celeryTask("t", 1, header, "7")} {
+			d := newNewestBatchDriver(t, "x-max-length-bytes", int32(20), "x-overflow", "reject-publish")
+			d.apply(celeryTask("t", 0, content.HeaderBatch, "b"), getFrom("q"))
+			d.markCanceled("b")
+			large := withBody(jobWithHeaders("q", "large", header, "7"), "a body of more than twenty bytes")
+			d.expectCode(trying(dropped, large), PreconditionFailed, "is full")
+			d.expectCode(trying(dropped), OK, "")
+		}
+	}
+}
+
+func TestUniqueKeyPassesToASuccessorThatIsACopy(t *testing.T) {
+	for _, settlement := range []command.Command{
+		&command.Ack{Ref: driverChannel, Tag: 1},
+		&command.Nack{Ref: driverChannel, Tag: 1},
+		&command.Nack{Ref: driverChannel, Tag: 1, Requeue: true},
+	} {
+		d := newKeysDriver(t, argDeduplication, true) // Such a queue watches all of its jobs.
+		d.apply(uniqueJob("a", "7"), getFrom("q"))
+		d.apply(committing(settlement, uniqueJob("a", "7")), uniqueJob("duplicate", "7"))
+		d.wantQueue("q", "a")
 	}
 }
 

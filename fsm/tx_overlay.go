@@ -54,6 +54,7 @@ type txOverlay struct {
 	requests     map[dedupID]bool    // the idempotency keys of the publishes
 	takenKeys    map[jobkey.Key]bool // their unique keys
 	endedHolders map[store.ID]bool   // the stored jobs that give up their unique keys
+	doubtsKeys   bool                // see noteCancellation
 }
 
 // txRules selects how a transaction is validated. The rules depend on the feature level, because
@@ -144,7 +145,7 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 	if plan.duplicateID || isRepeated || !taken {
 		return nil
 	}
-	if plan.hasRequest && plan.routed > 0 {
+	if plan.hasRequest && plan.routed > 0 && !o.doubtsKeys {
 		o.requests[plan.requestID] = true
 	}
 	plan.overlay, plan.earlier = o, &o.earlier
@@ -312,7 +313,7 @@ func (o *txOverlay) addToKey(q *queue, key store.KeyID) {
 	c.keys[key]++
 }
 
-// duplicatesID reports whether the deduplication ID of an arrival makes it a duplicate in the queue.
+// duplicatesID reports whether an arrival's deduplication ID makes it a duplicate in the queue.
 func (o *txOverlay) duplicatesID(q *queue, a *arrival) bool {
 	if !o.state.checksIDsOf(q) || a.dedup.id == (dedupID{}) {
 		return false

@@ -46,9 +46,20 @@ func (r *retriedJobs) settle(s *State, ch *channel, req *settleRequest) {
 		r.flush(s, ch)
 	} else if r.tags[req.tag] {
 		r.waiting = append(r.waiting, *req)
+		releaseUniqueKey(s, ch, req)
 		return
 	}
 	s.settleTags(ch, req)
+}
+
+// releaseUniqueKey frees the key of a job that a waiting settlement will remove. The job's copy
+// would otherwise be dropped as its duplicate.
+func releaseUniqueKey(s *State, ch *channel, req *settleRequest) {
+	e, stale, ok := ch.unacked.Get(req.tag)
+	isRemoved := req.kind == acked || req.kind == rejected
+	if ok && !stale && isRemoved {
+		s.unique.Forget(s.store.Info(e).ID)
+	}
 }
 
 func (r *retriedJobs) flush(s *State, ch *channel) {

@@ -68,8 +68,8 @@ func (t *Table) WithSerial(serial uint64) *Batch { return t.bySerial[serial] }
 // WithJob returns the batch whose completion job has the given ID, or nil.
 func (t *Table) WithJob(id store.ID) *Batch { return t.byJob[id] }
 
-// CanceledWhenSealed returns, by serial, the batches whose completion job was dropped on arrival as
-// a member of a canceled batch. The caller must not modify the result.
+// CanceledWhenSealed returns, by serial, the inner batches whose completion job arrived after the
+// outer batch was canceled. The caller must not modify the result.
 func (t *Table) CanceledWhenSealed(vhost string) map[uint64]*Batch {
 	if v := t.vhosts[vhost]; v != nil {
 		return v.canceledWhenSealed

@@ -34,7 +34,7 @@ const (
 
 	heapSpareBytes     = 16 << 20 // growth that is always allowed between two collections
 	heapLimitPercent   = 90       // the heap may fill the process up to this share of its limit
-	heapMarginDivisor  = 16       // the heap leaves the watermark divided by this unused
+	heapMarginDivisor  = 16       // the heap stays a sixteenth below the watermark
 	scanGrowthFactor   = 8        // the heap may grow by this multiple of its scannable size
 	scanGrowthDivisor  = 16       // but by at most its limit divided by this
 	collectPause       = time.Second
@@ -94,9 +94,9 @@ func growthPercent(liveBytes, recordBytes, leastBytes int64) int {
 // stays far enough above the live heap to avoid back-to-back collections, unless the process is
 // near its hard limit.
 //
-// Garbage fills a large heap up to its limit, which is a soft one. The limit therefore leaves a
-// margin, larger than the one by which memory must recover to clear the alarm. Otherwise garbage
-// alone would raise the alarm and keep it active.
+// Garbage fills a large heap up to its limit, which is a soft one. The limit therefore stays below
+// the level at which the alarm clears. Otherwise garbage alone would raise the alarm and keep it
+// active.
 func heapLimit(u Usage, watermarkBytes, mappedBytes, liveBytes int64) int64 {
 	outside := max(0, u.OwnBytes-mappedBytes)
 	target := watermarkBytes - watermarkBytes/heapMarginDivisor - outside
@@ -116,9 +116,9 @@ func (h *Heap) Collect() {
 	h.nextCollect = time.Now().Add(pauseAfterCollect(time.Since(began)))
 }
 
-// pauseAfterCollect returns the pause after a collection of the given duration. It has an upper
-// bound, because a node whose publishers are blocked allocates too little to start a collection.
-// Garbage then keeps the alarm active for the whole pause.
+// pauseAfterCollect returns the pause after a collection of the given duration. The pause is
+// capped, because a node with blocked publishers allocates too little to trigger Go's own
+// collector. Garbage then keeps the alarm active for the whole pause.
 func pauseAfterCollect(took time.Duration) time.Duration {
 	return min(max(collectPause, collectPauseFactor*took), collectPauseMax)
 }

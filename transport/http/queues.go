@@ -127,7 +127,7 @@ func (h *queueHandlers) queueObjects(r *request, names []fsm.ObjectName) []objec
 // number of unacked messages.
 //
 // It stops if f returns false. The object is reused for the next queue, so f must clone it to keep
-// it. The garbage of a long list could otherwise outrun the collector and raise the memory alarm.
+// it. Without this reuse, the garbage of a long list could raise the memory alarm.
 func (h *queueHandlers) eachQueue(r *request, names []fsm.ObjectName, paths []string, f func(q *fsm.QueueDetail, o object) bool) {
 	nodes := h.nodes.members(r)
 	rates := h.broker.Rates()

@@ -16,9 +16,9 @@ import (
 // these, a stall blocks changes and fsyncs, and a freeze also blocks reads.
 //
 // The kernel caches contents and attributes, which is safe because all changes go through the
-// kernel. A memory-mapped file, as bbolt uses, therefore reflects writes immediately. It also caches
-// names, except those in the root directory. Every path therefore still blocks during a freeze, and
-// leads to the new inodes after a power loss.
+// kernel. A memory-mapped file, as bbolt uses, therefore reflects writes immediately. It also
+// caches names, except those in the root directory. Every path therefore still blocks during a
+// freeze, and leads to the new inodes after a power loss.
 type strictFS struct {
 	fuse.RawFileSystem // refuses all other requests
 	kernel             *fuse.Server

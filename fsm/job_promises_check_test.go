@@ -139,18 +139,28 @@ func (s *scenario) substituteFor(m *scenarioMessage) (_ *scenarioJob, relation s
 	canSubstitute := func(other *scenarioMessage) bool {
 		return other.job != m.job && other.isConfirmed && !other.isDuplicate && other.arrivalMillis <= s.nowMillis
 	}
-	for _, inSameBatch := range []bool{true, false} { // A move can give a queue several originals.
-		for _, other := range slices.Backward(s.published) {
-			if canSubstitute(other) && s.isDuplicateOf(m, other) && (other.job.batch == m.job.batch) == inSameBatch {
-				m.isDuplicate = true
-				return other.job, "is a duplicate of"
-			}
+	var original *scenarioJob
+	for _, other := range slices.Backward(s.published) {
+		// A move can give a queue without a window several originals. One in the same batch wins.
+		isResend := m.queue.cacheMillis == 0 && other.job.batch == m.job.batch
+		if canSubstitute(other) && s.isDuplicateOf(m, other) && (original == nil || isResend) {
+			original = other.job
 		}
 	}
-	for _, other := range slices.Backward(s.published) {
+	if original != nil {
+		m.isDuplicate = true
+		return original, "is a duplicate of"
+	}
+	var newest *scenarioJob
+	for _, other := range s.published {
 		if canSubstitute(other) && s.isReplacedBy(m, other) {
-			return other.job, "is replaced by"
+			newest = other.job
+			// Several jobs can arrive at once, and any of them may have been the first.
+			m.job.hadTrouble = m.job.hadTrouble || newest.batch != m.job.batch
 		}
+	}
+	if newest != nil {
+		return newest, "is replaced by"
 	}
 	return nil, ""
 }

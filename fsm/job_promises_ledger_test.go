@@ -79,7 +79,12 @@ type scenarioBatch struct {
 
 // wasCanceled reports whether an operator has canceled the batch, or one that it is a part of.
 func (b *scenarioBatch) wasCanceled() bool {
-	return b != nil && (b.isCanceled || b.completion != nil && b.completion.batch.wasCanceled())
+	if b == nil {
+		return false
+	}
+	// An outer batch no longer reaches a batch that has released its completion job.
+	isInner := b.completion != nil && (b.outcome == BatchNotEnded || b.outcome == BatchAbandoned)
+	return b.isCanceled || isInner && b.completion.batch.wasCanceled()
 }
 
 // listedMessage is a line of `message list`.

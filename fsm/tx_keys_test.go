@@ -13,11 +13,12 @@ func trying(commands ...command.Command) *command.TryTx {
 
 func TestDuplicatesInATransactionNeedNoRoomInTheQueue(t *testing.T) {
 	for name, job := range map[string]func(id string) command.Command{
-		"unique key":      func(id string) command.Command { return uniqueJob(id, "7") },
-		"idempotency key": func(id string) command.Command { return keyedJob(id, "7") },
+		"unique key":       func(id string) command.Command { return uniqueJob(id, "7") },
+		"idempotency key":  func(id string) command.Command { return keyedJob(id, "7") },
+		"deduplication ID": func(id string) command.Command { return jobWithHeaders("q", id, content.HeaderDeduplication, "7") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := newKeysDriver(t, "x-max-length", int32(1), "x-overflow", "reject-publish")
+			d := newKeysDriver(t, argDeduplication, true, "x-max-length", int32(1), "x-overflow", "reject-publish")
 			d.expectCode(trying(job("a"), job("b")), OK, "")
 			d.expectCode(trying(job("c")), OK, "")
 			d.wantQueue("q", "a")

@@ -67,3 +67,43 @@ func TestTransactionAtTheLimitOfUniqueJobs(t *testing.T) {
 	d.expectCode(trying(ackAll(), uniqueJob("successor", "1")), OK, "")
 	d.wantQueue("q", "successor")
 }
+
+func TestUniqueKeyPassesToTheCopyOfALastAttempt(t *testing.T) {
+	for isSnoozed, deadLetters := range map[bool]string{false: "a", true: ""} {
+		d := newKeysDriver(t, argDeduplication, true, argDeliveryLimit, int32(0),
+			"x-dead-letter-exchange", "", "x-dead-letter-routing-key", "done")
+		d.apply(uniqueJob("a", "7"), getFrom("q"))
+		if isSnoozed { // The job stays and keeps its key.
+			d.apply(&command.ExtendedReport{Report: *reportOn(1, "busy"), ReportOptions: snoozeFor(0)})
+		}
+		requeue := &command.Nack{Ref: driverChannel, Tag: 1, Requeue: true}
+		d.apply(committing(requeue, uniqueJob("a", "7")), uniqueJob("duplicate", "7"))
+		d.wantQueue("q", "a")
+		d.wantQueue("done", deadLetters)
+	}
+}
+
+func TestTransactionCopiesAJobOfADeletedQueue(t *testing.T) {
+	d := newKeysDriver(t, argDeduplication, true)
+	d.apply(uniqueJob("a", "7"), getFrom("q"), &command.DeleteQueue{Ref: driverChannel, Name: "q"})
+	d.declare("q", nil)
+	d.apply(committing(&command.Ack{Ref: driverChannel, Tag: 1}, uniqueJob("a", "7")))
+	d.wantQueue("q", "a")
+}
+
+func TestTransactionInARecoveryFindsNoDuplicateKeys(t *testing.T) {
+	d := newKeysDriver(t)
+	d.apply(uniqueJob("a", "7"))
+	d.state.Diverge()
+	d.expectCode(trying(uniqueJob("b", "7"), uniqueJob("c", "7")), OK, "")
+	d.wantQueue("q", "a, b, c")
+
+	// The validation must count the same copies that the execution stores.
+	v := d.state.vhosts["/"]
+	a := arrival{vhost: v, queues: []*queue{v.queues["q"]}}
+	a.unique = &uniqueKey{hash: hashID([]byte("7"))}
+	overlay := txOverlay{state: d.state}
+	if r := overlay.admitKeys(&a); r != nil || len(a.queues) != 1 {
+		t.Errorf("admitKeys() = %v and leaves %d queues, want nil and 1", r, len(a.queues))
+	}
+}

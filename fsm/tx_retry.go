@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/triagemq/triagemq/fsm/command"
+import (
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/store"
+)
 
 // A transaction may acknowledge a job before it publishes the job's retry. The retry is recognized
 // only while the job is running (see job_retry.go), so that ack or nack is executed last.
@@ -56,9 +59,18 @@ func (r *retriedJobs) settle(s *State, ch *channel, req *settleRequest) {
 // would otherwise be dropped as its duplicate.
 func releaseUniqueKey(s *State, ch *channel, req *settleRequest) {
 	e, stale, ok := ch.unacked.Get(req.tag)
-	isRemoved := req.kind == acked || req.kind == rejected
-	if ok && !stale && isRemoved {
-		s.unique.Forget(s.store.Info(e).ID)
+	if !ok || stale {
+		return
+	}
+	info := s.store.Info(e)
+	gen, end := s.generations[info.Queue], req.settlement
+	if gen.queue != nil {
+		report, _ := s.findReport(gen.queue, e, &info, nil) // The settlement pays for this.
+		end = end.withReport(report)                        // A snooze saves the last attempt.
+	}
+	next, _ := gen.dispositionOf(&info, &end, s.store.Note(e, store.Snoozes))
+	if next == dispositionRemove || next == dispositionDeadLetter {
+		s.unique.Forget(info.ID)
 	}
 }
 

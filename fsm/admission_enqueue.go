@@ -164,6 +164,7 @@ func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFi
 	if a.dueTimes.isRelative && delayMillis > 0 && s.env.Level >= feature.ClockSteps {
 		gen.messages.SetNote(e, store.RelativeDue, 1)
 	}
+	noteDebounceID(s, q, a, e)
 	if l != 0 {
 		gen.messages.SetLink(e, store.Link(l))
 	}

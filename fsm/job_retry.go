@@ -60,10 +60,20 @@ func isOwnRetry(s *State, ch *channel, c *scannedPublish, plan *publishPlan) boo
 	return isCopy && !from.isTask && from.isOwn // Celery declares its retries.
 }
 
+// noteDebounceID marks an arriving job with a debounce ID, so that it is watched while it runs. Its
+// queue may begin to debounce only after the delivery, but before the job's retry arrives. A job
+// with its own period is left out, because a new request for it would be mistaken for a retry.
+func noteDebounceID(s *State, q *queue, a *arrival, e store.Entry) {
+	if s.env.Level >= feature.RetryCopies && !a.ownDebounce.On() && a.seriesIn(s, q).exists {
+		q.newest().messages.SetNote(e, store.HasDebounceID, 1)
+	}
+}
+
 // watchIfNeeded is called for each delivery to a channel. It reads the message only if a copy of it
 // would need to be recognized.
 func watchIfNeeded(s *State, q *queue, e store.Entry) {
-	if q.watchesAllJobs() || s.store.HasLinks() && linkOf(s, e).state() == batch.Pending {
+	isMember := s.store.HasLinks() && linkOf(s, e).state() == batch.Pending
+	if isMember || q.watchesAllJobs() || s.store.Note(e, store.HasDebounceID) != 0 {
 		watchJob(s, q.vhost, e)
 	}
 }

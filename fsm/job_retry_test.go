@@ -7,6 +7,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // celeryTask returns a task for "q" in Celery's protocol. Its body differs for each retry.
@@ -47,6 +48,49 @@ func TestRetryNeverReplacesANewerDebouncedJob(t *testing.T) {
 			d.advance(10)
 			d.wantQueue("q", c.want)
 		})
+	}
+}
+
+func TestRetryReplacesNoJobIfDebouncingBeginsAfterTheDelivery(t *testing.T) {
+	delayed := throughExchange("later", seriesJob("draft", headerDelay, int32(10)))
+	for name, c := range map[string]struct{ before, after []command.Command }{
+		"running": {nil, []command.Command{seriesJob("final"), seriesJob("draft"), ackAll()}},
+		"delayed": {[]command.Command{delayed, ackAll()}, []command.Command{seriesJob("final")}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newNewestBatchDriver(t)
+			d.delayTo("q")
+			d.apply(seriesJob("draft"), getFrom("q"))
+			d.apply(c.before...)
+			d.debounce(1000, 0)
+			d.apply(c.after...)
+			d.advance(10)
+			d.wantQueue("q", "final waits, draft")
+		})
+	}
+}
+
+func TestRepeatedJobWithItsOwnPeriodIsNoRetry(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	draft := seriesJob("draft", content.HeaderDebounceFor, int32(1000))
+	d.apply(draft)
+	d.advance(1000)
+	d.apply(getFrom("q"), seriesJob("final", content.HeaderDebounceFor, int32(1000)), draft, ackAll())
+	d.wantQueue("q", "draft waits")
+}
+
+func TestOnlyJobsWithADebounceIDAreNoted(t *testing.T) {
+	for name, c := range map[string]struct {
+		driver *batchDriver
+		job    *command.Publish
+	}{
+		"level 6":      {newSingleBatchDriver(t), seriesJob("a")},
+		"other header": {newKeysDriver(t), jobWithHeaders("q", "a", "about", content.HeaderDebounceID)},
+	} {
+		c.driver.apply(c.job)
+		if c.driver.state.store.HasNotes(store.HasDebounceID) {
+			t.Errorf("%s: the job has a note", name)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/arguments"
@@ -71,14 +72,22 @@ func debounceKey(s *State, q *queue, a *arrival) (key jobkey.Key, ok bool) {
 	if !a.debounceIn(q).On() || !a.published && !isDue || a.links.link&linkCompletes != 0 {
 		return key, false
 	}
-	if q.vhost.hasPlainHeaders(s.env.Level) {
-		return key, false
-	}
-	if !a.series.isRead {
+	series := a.seriesIn(s, q)
+	return jobkey.Key{Queue: q.serial, Hash: series.hash}, series.exists
+}
+
+// seriesIn returns an arrival's x-debounce-id, unless the queue's virtual host ignores that header.
+func (a *arrival) seriesIn(s *State, q *queue) arrivalSeries {
+	// Nearly every message comes here, and the search is much faster than parsing its headers.
+	if !a.series.isRead && bytes.Contains(a.content.Properties, []byte(content.HeaderDebounceID)) {
 		id, _ := nameHeader(headersOf(a.content.Properties), content.HeaderDebounceID)
-		a.series = arrivalSeries{isRead: true, exists: len(id) > 0, hash: hashID(id)}
+		a.series = arrivalSeries{exists: len(id) > 0, hash: hashID(id)}
 	}
-	return jobkey.Key{Queue: q.serial, Hash: a.series.hash}, a.series.exists
+	a.series.isRead = true
+	if a.series.exists && q.vhost.hasPlainHeaders(s.env.Level) {
+		return arrivalSeries{}
+	}
+	return a.series
 }
 
 // debounceIn returns the settings with which an arrival is debounced in a queue.

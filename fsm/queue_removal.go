@@ -110,7 +110,7 @@ func (s *State) remove(gen *generation, e store.Entry, d departure) {
 	if gen.ids != nil {
 		s.uncountID(gen, e)
 	}
-	if gen.ids != nil || reason.readsContent() || recorded || d.wasRead || d.readsForReports(gen) || d.mayBeWatched(s, gen) {
+	if gen.ids != nil || reason.readsContent() || recorded || d.wasRead || d.readsForReports(gen) || d.mayBeWatched(s, gen, e) {
 		// A replica whose copy is corrupt may still ask this one for the content.
 		gen.messages.RemoveKeepingContent(e)
 	} else {
@@ -126,11 +126,12 @@ func (d *departure) readsForReports(gen *generation) bool {
 
 // mayBeWatched reports whether replicas may have read a message when it was delivered or canceled
 // (see job_retry.go).
-func (d *departure) mayBeWatched(s *State, gen *generation) bool {
+func (d *departure) mayBeWatched(s *State, gen *generation, e store.Entry) bool {
 	if d.attempt == nil || s.env.Level < feature.RetryCopies {
 		return false
 	}
-	return d.reason == dropCanceled || s.store.HasLinks() || gen.queue != nil && gen.queue.watchesAllJobs()
+	mayBeMarked := s.store.HasLinks() || s.store.Note(e, store.HasDebounceID) != 0
+	return d.reason == dropCanceled || mayBeMarked || gen.queue != nil && gen.queue.watchesAllJobs()
 }
 
 // drainReason returns the removal reason for the messages of a purged or deleted generation.

@@ -15,6 +15,8 @@ const (
 	// Checkpoint and LastError are the numbers of texts that the caller keeps for an entry.
 	Checkpoint
 	LastError
+	// HasDebounceID is 1 if a copy of an entry could replace a newer job.
+	HasDebounceID
 
 	noteCount
 )

@@ -83,7 +83,7 @@ func (s *State) setWindowBack(w *idWindow, back kernel.SetBack, rightUntilMillis
 	order, receipts := w.order, w.receipts
 	w.vhost.meter.Add(kernel.DeduplicationIDs, -dedupIDBytes*len(order))
 	w.order, w.receipts, w.total = nil, nil, store.Digest{}
-	clear(w.expiries)
+	clear(w.positions)
 	for i, id := range order {
 		var receipt Receipt
 		if w.KeepsReceipts {

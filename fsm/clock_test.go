@@ -238,7 +238,7 @@ func TestUndoneStepKeepsWhatTheBrokerRemembers(t *testing.T) {
 		open, ended := d.state.batches.CountIn("/")
 		window := d.state.windowOf(d.state.vhosts["/"].queues["unique"].serial)
 		records := jobs.records().Stream
-		return [4]int{min(records.Len(), 1), len(window.expiries), len(d.state.vhosts["/"].producers), open + ended}
+		return [4]int{min(records.Len(), 1), len(window.positions), len(d.state.vhosts["/"].producers), open + ended}
 	}
 	d.step(command.StepAndPause, 700*dayMillis, 0)
 	d.step(command.StepBack, -700*dayMillis, 0)

@@ -442,24 +442,30 @@ func (k *checker) checkProducers() {
 func (k *checker) checkIDs() {
 	for _, w := range k.all.idWindows() {
 		var total store.Digest
-		freed := map[dedupID]bool{}
+		seen := map[dedupID]bool{}
 		for i, r := range slices.Backward(w.order) {
 			total.Add(w.sum(i))
+			if i > 0 && r.untilMillis < w.order[i-1].untilMillis {
+				k.Failf("id %d of window %d is out of order", i, w.serial)
+			}
+			position, isMapped := w.positions[r.id]
+			matches := isMapped && w.order[position-w.removed] == r
 			if r.owner == idFreed {
-				freed[r.id] = true
+				matches = !isMapped
 			}
-			if i > 0 && r.untilMillis < w.order[i-1].untilMillis || !freed[r.id] && w.expiries[r.id] < r.untilMillis {
-				k.Failf("id %d of window %d is out of order or missing from the map", i, w.serial)
+			if !matches && !seen[r.id] { // Only the last element of an ID counts.
+				k.Failf("id %d of window %d does not match the map", i, w.serial)
 			}
+			seen[r.id] = true
 		}
-		if total != w.total || len(w.expiries) > len(w.order) || len(w.order) > 0 && (w.DeadlineMillis == 0 || w.DeadlineMillis > max(w.order[0].untilMillis, k.s.env.Pause.UntilMillis)) || k.s.windowOf(w.owner) != w {
-			k.Failf("window %d has %d IDs in its list and %d in its map, and its deadline is %d", w.serial, len(w.order), len(w.expiries), w.DeadlineMillis)
+		if total != w.total || len(w.positions) > len(seen) || len(w.order) > 0 && (w.DeadlineMillis == 0 || w.DeadlineMillis > max(w.order[0].untilMillis, k.s.env.Pause.UntilMillis)) || k.s.windowOf(w.owner) != w {
+			k.Failf("window %d has %d IDs in its list and %d in its map, and its deadline is %d", w.serial, len(w.order), len(w.positions), w.DeadlineMillis)
 		}
 	}
 	for _, q := range k.all.queues {
 		gen := q.newest()
 		counted := generation{messages: gen.messages}
-		if counted.rebuildIDs(k.s, q); !maps.Equal(counted.ids, gen.ids) || !maps.EqualFunc(counted.memberIDs, gen.memberIDs, slices.Equal) {
+		if counted.rebuildIDs(k.s, q); !maps.Equal(counted.ids, gen.ids) || !maps.EqualFunc(counted.memberIDs, gen.memberIDs, memberCounts.equal) {
 			k.Failf("queue %d counts %d deduplication ids, its messages have %d", q.serial, len(gen.ids), len(counted.ids))
 		}
 	}

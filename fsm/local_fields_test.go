@@ -183,6 +183,10 @@ var localFields = map[string]localField{
 	"fsm.generation.idPeak":        arbitrary,
 	"fsm.idWindow.peak":            arbitrary,
 
+	// A restore numbers the elements from 0 again. checkIDs compares the positions with the list.
+	"fsm.idWindow.positions": layoutDependent,
+	"fsm.idWindow.removed":   layoutDependent,
+
 	// These only detect misuse. A restore derives them from the entries that are left.
 	"store.Store.lastDelivery": {},
 	"store.Queue.last":         disposable,

@@ -80,14 +80,15 @@ type idWindow struct {
 	kernel.Timer // when the oldest ID expires
 	arguments.Deduplication
 
-	serial   uint64
-	vhost    *vhost
-	owner    uint64            // serial of the exchange, queue or virtual host
-	expiries map[dedupID]int64 // by ID, in virtual Unix milliseconds
-	peak     idPeak
-	order    []expiringID // sorted by expiry time
-	receipts []Receipt    // one for each element of order, if KeepsReceipts is set
-	total    store.Digest
+	serial    uint64
+	vhost     *vhost
+	owner     uint64          // serial of the exchange, queue or virtual host
+	positions map[dedupID]int // the index in order of each ID, plus removed
+	removed   int             // how many elements have left the front of order
+	peak      idPeak
+	order     []expiringID // sorted by expiry time
+	receipts  []Receipt    // one for each element of order, if KeepsReceipts is set
+	total     store.Digest
 }
 
 // encodeID appends element i of the window's order.
@@ -105,7 +106,7 @@ func (w *idWindow) sum(i int) store.Digest {
 }
 
 func newIDWindow(v *vhost, serial, owner uint64, d arguments.Deduplication) *idWindow {
-	return &idWindow{vhost: v, serial: serial, owner: owner, Deduplication: d, expiries: make(map[dedupID]int64)}
+	return &idWindow{vhost: v, serial: serial, owner: owner, Deduplication: d, positions: make(map[dedupID]int)}
 }
 
 // openWindow creates the idWindow of an exchange or queue. It returns nil if the settings need
@@ -136,7 +137,16 @@ func (s *State) closeWindow(w *idWindow) {
 	}
 }
 
-func (w *idWindow) has(id dedupID, nowMillis int64) bool { return w.expiries[id] > nowMillis }
+func (w *idWindow) has(id dedupID, nowMillis int64) bool { return w.expiryOf(id) > nowMillis }
+
+// expiryOf returns when an ID expires, in virtual Unix milliseconds, or 0 if the ID is unknown.
+func (w *idWindow) expiryOf(id dedupID) int64 {
+	position, ok := w.positions[id]
+	if !ok {
+		return 0
+	}
+	return w.order[position-w.removed].untilMillis
+}
 
 // addID adds an ID to a window. The caller must have checked that the ID is new and that the window
 // has room. A diverged state skips those checks, so addID then ignores an ID that fails them.
@@ -146,7 +156,7 @@ func (s *State) addID(w *idWindow, id dedupID, owner idOwner, receipt Receipt) {
 	}
 	s.expireIDs(w)
 	untilMillis := w.nextExpiry(&s.env, owner)
-	if owner != idFreed && untilMillis == w.expiries[id] && !w.isDuplicate(s, id) {
+	if owner != idFreed && untilMillis == w.expiryOf(id) && !w.isDuplicate(s, id) {
 		// A canceled batch's member has an element for this ID, and the times must differ.
 		untilMillis = kernel.AddMillis(untilMillis, 1)
 	}
@@ -156,18 +166,25 @@ func (s *State) addID(w *idWindow, id dedupID, owner idOwner, receipt Receipt) {
 }
 
 func (w *idWindow) add(r expiringID, receipt Receipt) {
-	if r.owner == idFreed {
-		delete(w.expiries, r.id)
-	} else {
-		w.expiries[r.id] = r.untilMillis
-	}
-	w.peak.update(len(w.expiries))
 	w.order = append(w.order, r)
+	w.updatePosition(len(w.order) - 1)
+	w.peak.update(len(w.positions))
 	w.vhost.meter.Add(kernel.DeduplicationIDs, dedupIDBytes)
 	if w.KeepsReceipts {
 		w.receipts = append(w.receipts, receipt)
 	}
 	w.total.Add(w.sum(len(w.order) - 1))
+}
+
+// updatePosition applies element i of order to positions. If an ID has several elements with the
+// same time, the first one counts.
+func (w *idWindow) updatePosition(i int) {
+	switch r := w.order[i]; {
+	case r.owner == idFreed:
+		delete(w.positions, r.id)
+	case r.untilMillis != w.expiryOf(r.id):
+		w.positions[r.id] = w.removed + i
+	}
 }
 
 // expireIDs removes expired IDs until the log entry's budget for bulk work is spent.
@@ -178,8 +195,8 @@ func (s *State) expireIDs(w *idWindow) {
 	if len(w.order) == 0 {
 		w.order, w.receipts = nil, nil
 	}
-	if w.peak.shouldCompact(len(w.expiries)) {
-		w.expiries, w.order, w.receipts = compactMap(w.expiries), slices.Clone(w.order), slices.Clone(w.receipts)
+	if w.peak.shouldCompact(len(w.positions)) {
+		w.positions, w.order, w.receipts = compactMap(w.positions), slices.Clone(w.order), slices.Clone(w.receipts)
 	}
 	s.env.MarkDirty(w)
 }
@@ -188,10 +205,11 @@ func (w *idWindow) removeOldest() {
 	first := w.order[0]
 	w.total.Sub(w.sum(0))
 	w.vhost.meter.Add(kernel.DeduplicationIDs, -dedupIDBytes)
-	if w.expiries[first.id] == first.untilMillis { // otherwise it was freed or added again
-		delete(w.expiries, first.id)
+	if w.expiryOf(first.id) == first.untilMillis { // otherwise it was freed or added again
+		delete(w.positions, first.id)
 	}
 	w.order = w.order[1:]
+	w.removed++
 	if w.KeepsReceipts {
 		w.receipts = w.receipts[1:]
 	}
@@ -327,7 +345,7 @@ func (all *allObjects) idWindows() (windows []*idWindow) {
 // initIDs allocates the ID counts of a new generation, if its queue needs them.
 func (gen *generation) initIDs(q *queue) {
 	if d := &q.args.Deduplication; d.On && d.SpanMillis == 0 {
-		gen.ids, gen.memberIDs = make(map[dedupID]int), make(map[dedupID][]memberCount)
+		gen.ids, gen.memberIDs = make(map[dedupID]int), make(map[dedupID]memberCounts)
 	}
 }
 
@@ -386,7 +404,7 @@ func (q *queue) hasID(s *State, id dedupID) bool {
 func (w *idWindow) full(s *State) bool {
 	if s.env.Level < feature.Level3 {
 		s.expireIDs(w)
-		return int64(len(w.expiries)) >= w.Size
+		return int64(len(w.positions)) >= w.Size
 	}
 	return int64(w.used(&s.env)) >= w.Size
 }

@@ -23,25 +23,27 @@ func (w *idWindow) isDuplicate(s *State, id dedupID) bool {
 const batchesPerIDMax = 64
 
 // countOriginals counts the messages with this ID that can still run, in a queue without a window.
-// It returns 0 if too many batches share the ID.
+// If too many batches share the ID, it leaves out the members of those that it does not examine.
 func (q *queue) countOriginals(s *State, id dedupID) int {
 	gen := q.newest()
-	count := gen.ids[id]
-	canceled := s.batches.CanceledWhenSealed(q.vhost.name)
-	if len(canceled) == 0 {
-		return count
+	if len(s.batches.CanceledWhenSealed(q.vhost.name)) == 0 {
+		return gen.ids[id]
 	}
-	if len(gen.memberIDs[id]) > batchesPerIDMax {
-		return 0
-	}
-	for _, members := range gen.memberIDs[id] {
+	members := gen.memberIDs[id]
+	count := gen.ids[id] - members.total
+	for _, m := range members.byBatch[:min(len(members.byBatch), batchesPerIDMax)] {
 		s.env.Work++
-		b := s.batches.Named(q.vhost.name, []byte(members.batch))
-		if b != nil && canceled[b.Serial] != nil {
-			count -= members.count
+		if !isCanceledWhenSealed(s, q.vhost, []byte(m.batch)) {
+			count += m.count
 		}
 	}
 	return count
+}
+
+// isCanceledWhenSealed reports whether deduplication ignores the members of the named batch.
+func isCanceledWhenSealed(s *State, v *vhost, name []byte) bool {
+	b := s.batches.Named(v.name, name)
+	return b != nil && s.batches.CanceledWhenSealed(v.name)[b.Serial] != nil
 }
 
 // hasLostID reports whether a message's batch was canceled when it was sealed, and another job now

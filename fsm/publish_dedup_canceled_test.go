@@ -13,26 +13,17 @@ func TestMemberOfACanceledInnerBatchDropsNoOtherJob(t *testing.T) {
 		"publish":     func(p *command.Publish) command.Command { return p },
 		"transaction": func(p *command.Publish) command.Command { return committing(p) },
 	}
-	for name, c := range map[string]struct {
-		exchange  string
-		arguments []any
-	}{
-		"queue":    {"", []any{argDeduplication, true}},
-		"window":   {"", []any{argDeduplication, true, argCacheTTL, int32(60_000)}},
-		"exchange": {"unique", nil},
-	} {
+	for name, c := range dedupPlaces() {
 		for way, wrap := range ways {
 			t.Run(name+", "+way, func(t *testing.T) {
-				d := newNewestBatchDriver(t, c.arguments...)
-				d.apply(deduplicatingExchange("unique"), &command.Bind{Ref: driverChannel, Source: "unique", Destination: "q"})
+				d := c.newDriver(t)
 				submit := func(id string, headers ...any) {
 					headers = append(headers, content.HeaderDeduplication, "same")
 					d.apply(wrap(throughExchange(c.exchange, jobWithHeaders("q", id, headers...))))
 				}
 				submit("member", content.HeaderBatch, "inner")
-				d.apply(batchMember("done", "first"))
-				d.markCanceled("b")
-				d.apply(batchMember("done", "inner end", content.HeaderAfterBatch, "inner"))
+				d.cancelOuterBatch()
+				d.apply(innerSeal("inner"))
 
 				submit("again")
 				submit("duplicate")
@@ -44,20 +35,91 @@ func TestMemberOfACanceledInnerBatchDropsNoOtherJob(t *testing.T) {
 	}
 }
 
+func jobWithSameID(id string, headers ...any) *command.Publish {
+	return jobWithHeaders("q", id, append(headers, content.HeaderDeduplication, "same")...)
+}
+
+// innerSeal returns the completion job that makes a batch an inner batch of "b".
+func innerSeal(name string) *command.Publish {
+	return batchMember("done", "inner end", content.HeaderAfterBatch, name)
+}
+
+func (d *batchDriver) cancelOuterBatch() {
+	d.apply(batchMember("done", "first"))
+	d.markCanceled("b")
+}
+
 func TestIDOfManyCanceledInnerBatches(t *testing.T) {
-	for batches, want := range map[int]string{batchesPerIDMax: "again", batchesPerIDMax + 1: "again, again"} {
-		d := newNewestBatchDriver(t, argDeduplication, true)
-		d.apply(batchMember("done", "first"))
-		d.markCanceled("b")
-		for i := range batches {
-			name := fmt.Sprint("inner ", i)
-			member := jobWithHeaders("q", "member", content.HeaderBatch, name, content.HeaderDeduplication, "same")
-			d.apply(member, batchMember("done", "inner end", content.HeaderAfterBatch, name))
-		}
-		again := jobWithHeaders("q", "again", content.HeaderDeduplication, "same")
-		d.apply(again, again, getFrom("q"))
-		d.wantQueue("q", want)
+	d := newKeysDriver(t, argDeduplication, true)
+	d.cancelOuterBatch()
+	for i := range batchesPerIDMax + 1 {
+		name := fmt.Sprint("inner ", i)
+		d.apply(jobWithSameID("member", content.HeaderBatch, name), innerSeal(name))
 	}
+	d.apply(jobWithSameID("again"), jobWithSameID("duplicate"))
+	d.wantOriginals(1, batchesPerIDMax)
+	d.apply(getFrom("q"))
+	d.wantQueue("q", "again")
+}
+
+func TestIDOfManyBatchesThatAreNotCanceled(t *testing.T) {
+	const batches = batchesPerIDMax + 1
+	d := newKeysDriver(t, argDeduplication, true)
+	for i := range batches { // A retry bypasses deduplication.
+		d.apply(celeryTask("t", 1, content.HeaderBatch, fmt.Sprint(i), content.HeaderDeduplication, "same"))
+	}
+	d.wantOriginals(batches, 0)
+	d.cancelOuterBatch()
+	d.apply(innerSeal("0"), jobWithSameID("duplicate"))
+	d.requireCounts("q", batches, 0)
+}
+
+// wantOriginals checks the result and the cost of countOriginals for the ID "same".
+func (d *batchDriver) wantOriginals(want, wantWork int) {
+	d.t.Helper()
+	s := d.state
+	s.env.Work = 0
+	got := s.vhosts["/"].queues["q"].countOriginals(s, hashID([]byte("same")))
+	if got != want || s.env.Work != wantWork {
+		d.t.Errorf("counted %d originals in %d steps, want %d in %d", got, s.env.Work, want, wantWork)
+	}
+}
+
+func TestIDThatATransactionFreesLetsNoJobIntoAFullQueue(t *testing.T) {
+	for name, c := range dedupPlaces() {
+		t.Run(name, func(t *testing.T) {
+			d := c.newDriver(t, "x-max-length-bytes", int32(20), "x-overflow", "reject-publish")
+			job := func(id string, headers ...any) *command.Publish {
+				return throughExchange(c.exchange, jobWithSameID(id, headers...))
+			}
+			large := job("a body of more than twenty bytes")
+			d.cancelOuterBatch()
+			d.expectCode(trying(job("dropped", content.HeaderBatch, "b"), large), PreconditionFailed, "is full")
+			d.apply(job("member", content.HeaderBatch, "inner"))
+			d.expectCode(trying(large), OK, "")
+			d.expectCode(trying(innerSeal("inner"), large), PreconditionFailed, "is full")
+			d.expectCode(trying(innerSeal("inner"), job("again"), job("twin")), OK, "")
+			d.apply(getFrom("q"))
+			d.wantQueue("q", "again")
+		})
+	}
+}
+
+func TestIDOfADroppedCopyLetsNoJobIntoAFullQueue(t *testing.T) {
+	d := newNewestBatchDriver(t, argDeduplication, true, "x-max-length-bytes", int32(20), "x-overflow", "reject-publish")
+	worker := driverChannel
+	worker.Channel++
+	d.apply(&command.OpenChannel{Ref: worker}, batchMember("q", "a"), &command.Get{Ref: worker, Queue: "q"})
+	d.markCanceled("b")
+	d.expectCode(trying(jobWithSameID("a"), jobWithSameID("a body of more than twenty bytes")), PreconditionFailed, "is full")
+}
+
+func TestAckOfACanceledMemberLeavesTheIDToItsNewOwner(t *testing.T) {
+	d := newNewestBatchDriver(t, argDeduplication, true, "x-max-length", int32(1), "x-overflow", "reject-publish")
+	d.cancelOuterBatch()
+	d.apply(jobWithSameID("member", content.HeaderBatch, "inner"), getFrom("q"), innerSeal("inner"), jobWithSameID("again"))
+	d.expectCode(trying(ackAll(), jobWithSameID("duplicate")), OK, "")
+	d.wantQueue("q", "again")
 }
 
 func TestFinishedMemberKeepsItsIDIfASearchCancelsItsBatch(t *testing.T) {

@@ -62,17 +62,17 @@ func (w *idWindow) used(env *kernel.Env) int {
 	if env.Level < feature.LastingCancellation {
 		return elements
 	}
-	return max(min(elements, len(w.expiries)), elements/elementsPerIDMax)
+	return max(min(elements, len(w.positions)), elements/elementsPerIDMax)
 }
 
 // indexOf returns the position in order of an ID that the window has.
 func (w *idWindow) indexOf(env *kernel.Env, id dedupID) int {
-	byTime := func(r expiringID, untilMillis int64) int { return cmp.Compare(r.untilMillis, untilMillis) }
-	first, _ := slices.BinarySearchFunc(w.order, w.expiries[id], byTime)
-	// The search is linear among the IDs that were added in the same millisecond.
-	n := slices.IndexFunc(w.order[first:], func(r expiringID) bool { return r.id == id })
-	env.Work += n
-	return first + n
+	i := w.positions[id] - w.removed
+	if env.Level < feature.IndexedIDs {
+		// Earlier versions search the IDs of one millisecond, and all replicas must charge the same.
+		env.Work += i - w.countExpired(w.order[i].untilMillis-1)
+	}
+	return i
 }
 
 func (w *idWindow) encodeOwners() (value []byte) {
@@ -92,11 +92,7 @@ func (r *restorer) idOwners(w *idWindow) {
 		w.total.Sub(w.sum(i))
 		one.owner = idOwner(r.Uint(uint64(idFreed)))
 		w.total.Add(w.sum(i))
-		if one.owner == idFreed {
-			delete(w.expiries, one.id)
-		} else {
-			w.expiries[one.id] = one.untilMillis
-		}
+		w.updatePosition(i)
 	}
 }
 
@@ -121,6 +117,16 @@ func (w *idWindow) isOwnedBy(s *State, id dedupID, name []byte) bool {
 // ownerOf returns the owner of an ID that the window has.
 func (w *idWindow) ownerOf(s *State, id dedupID) idOwner { return w.order[w.indexOf(&s.env, id)].owner }
 
+// memberCounts counts the members of batches that have one deduplication ID.
+type memberCounts struct {
+	total   int
+	byBatch []memberCount // sorted by batch
+}
+
+func (m memberCounts) equal(other memberCounts) bool {
+	return m.total == other.total && slices.Equal(m.byBatch, other.byBatch)
+}
+
 // memberCount is the number of a batch's members that have one deduplication ID.
 type memberCount struct {
 	batch string
@@ -130,13 +136,13 @@ type memberCount struct {
 // findMembers returns the position of a batch in gen.memberIDs[id].
 func (gen *generation) findMembers(id dedupID, name []byte) (i int, found bool) {
 	byBatch := func(m memberCount, batch string) int { return cmp.Compare(m.batch, batch) }
-	return slices.BinarySearchFunc(gen.memberIDs[id], string(name), byBatch)
+	return slices.BinarySearchFunc(gen.memberIDs[id].byBatch, string(name), byBatch)
 }
 
 // countMemberID is like countID, for the combination of an ID and the name of a batch.
 func (gen *generation) countMemberID(id dedupID, headers []byte, change int) {
 	name, _ := batchNameIn(headers, content.HeaderBatch)
-	counts := gen.memberIDs[id]
+	counts := gen.memberIDs[id].byBatch
 	i, found := gen.findMembers(id, name)
 	if !found {
 		counts = slices.Insert(counts, i, memberCount{batch: string(name)})
@@ -145,7 +151,7 @@ func (gen *generation) countMemberID(id dedupID, headers []byte, change int) {
 	if counts[i].count == 0 {
 		counts = slices.Delete(counts, i, i+1)
 	}
-	gen.memberIDs[id] = counts
+	gen.memberIDs[id] = memberCounts{total: gen.memberIDs[id].total + change, byBatch: counts}
 	if len(counts) == 0 {
 		delete(gen.memberIDs, id)
 	}

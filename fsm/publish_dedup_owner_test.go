@@ -5,6 +5,8 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/internal/kernel"
 )
 
 func deduplicatingExchange(name string) *command.DeclareExchange {
@@ -12,18 +14,30 @@ func deduplicatingExchange(name string) *command.DeclareExchange {
 	return &command.DeclareExchange{Ref: driverChannel, Name: name, Type: "fanout", Durable: true, Arguments: arguments}
 }
 
-func TestCancellationFreesTheDeduplicationID(t *testing.T) {
-	for name, c := range map[string]struct {
-		exchange  string
-		arguments []any
-	}{
+// dedupPlace describes where the jobs for "q" are deduplicated.
+type dedupPlace struct {
+	exchange  string
+	arguments []any
+}
+
+func dedupPlaces() map[string]dedupPlace {
+	return map[string]dedupPlace{
 		"queue":    {"", []any{argDeduplication, true}},
 		"window":   {"", []any{argDeduplication, true, argCacheTTL, int32(60_000)}},
 		"exchange": {"unique", nil},
-	} {
+	}
+}
+
+func (p dedupPlace) newDriver(t *testing.T, arguments ...any) *batchDriver {
+	d := newNewestBatchDriver(t, append(arguments, p.arguments...)...)
+	d.apply(deduplicatingExchange("unique"), &command.Bind{Ref: driverChannel, Source: "unique", Destination: "q"})
+	return d
+}
+
+func TestCancellationFreesTheDeduplicationID(t *testing.T) {
+	for name, c := range dedupPlaces() {
 		start := func(t *testing.T) (*batchDriver, func(id string)) {
-			d := newNewestBatchDriver(t, c.arguments...)
-			d.apply(deduplicatingExchange("unique"), &command.Bind{Ref: driverChannel, Source: "unique", Destination: "q"})
+			d := c.newDriver(t)
 			return d, func(id string) {
 				d.apply(throughExchange(c.exchange, jobWithHeaders("q", id, content.HeaderDeduplication, "same")))
 			}
@@ -102,4 +116,19 @@ func TestDuplicateWithAnEmptyBatchNameCreatesNoBatch(t *testing.T) {
 	job := throughExchange("unique", jobWithHeaders("", "a", content.HeaderBatch, "", content.HeaderDeduplication, "same"))
 	d.apply(job, job)
 	d.wantBatch("", "unknown")
+}
+
+func TestCostOfFindingAnIDInAWindow(t *testing.T) {
+	w := newIDWindow(newKeysDriver(t).state.vhosts["/"], 1, 1, requestWindowSettings())
+	for i, untilMillis := range []int64{1, 1, 2, 2, 2} {
+		w.add(expiringID{id: dedupID{byte(i)}, untilMillis: untilMillis}, Receipt{})
+	}
+	w.add(w.order[4], Receipt{}) // The search of earlier versions finds the first of the two.
+	w.removeOldest()
+	for level, wantWork := range map[uint32]int{feature.Level6: 2, feature.IndexedIDs: 0} {
+		env := kernel.Env{Level: level}
+		if i := w.indexOf(&env, dedupID{4}); i != 3 || env.Work != wantWork {
+			t.Errorf("level %d: found element %d in %d steps, want 3 in %d", level, i, env.Work, wantWork)
+		}
+	}
 }

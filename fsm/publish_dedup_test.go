@@ -102,8 +102,8 @@ func TestExpiredIDsFreeTheirMemory(t *testing.T) {
 			d.tickAll()
 			d.check()
 			q := d.state.vhosts["/"].queues["q"]
-			if w := q.ids; w != nil && (len(w.expiries) != 1 || w.peak > 2000 || cap(w.order) > 2000) {
-				t.Errorf("ID cache has %d IDs, map peak %d and slice capacity %d; want 1 ID, and at most 2000 for both", len(w.expiries), w.peak, cap(w.order))
+			if w := q.ids; w != nil && (len(w.positions) != 1 || w.peak > 2000 || cap(w.order) > 2000) {
+				t.Errorf("ID cache has %d IDs, map peak %d and slice capacity %d; want 1 ID, and at most 2000 for both", len(w.positions), w.peak, cap(w.order))
 			}
 			if p := q.newest(); p.idPeak > 2000 {
 				t.Errorf("queue has %d IDs and a map peak of %d, want a peak of at most 2000", len(p.ids), p.idPeak)

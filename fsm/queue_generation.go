@@ -29,9 +29,9 @@ type generation struct {
 	// ids counts the messages per deduplication ID. It is nil unless the queue deduplicates without
 	// x-cache-ttl. It is derived.
 	ids map[dedupID]int
-	// memberIDs counts the messages with x-batch per deduplication ID and batch. Each list is
-	// sorted by batch. It is nil if ids is nil.
-	memberIDs map[dedupID][]memberCount
+	// memberIDs counts the messages with x-batch per deduplication ID and batch. It is nil if ids
+	// is nil.
+	memberIDs map[dedupID]memberCounts
 	idPeak    idPeak
 
 	deletedAs removalReason // why the queue or exchange was deleted, for the counters (node-local)

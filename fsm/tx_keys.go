@@ -10,8 +10,9 @@ import (
 // This file tracks the unique keys of a transaction during its validation. The usual rules apply: a
 // duplicate counts toward no limit, and a job that ends frees its key.
 
-// noteCancellation checks whether a cancellation may drop a publish. Such a publish takes no key,
-// and can free those of an inner batch. From then on, duplicates therefore count toward the limits.
+// noteCancellation checks whether a cancellation may drop a publish. Such a publish takes no key
+// or deduplication ID, and can free those of an inner batch. From then on, duplicates therefore
+// count toward the limits.
 func (o *txOverlay) noteCancellation(v *vhost, c *scannedPublish) {
 	s := o.state
 	if c.found.Batch {
@@ -19,7 +20,7 @@ func (o *txOverlay) noteCancellation(v *vhost, c *scannedPublish) {
 		b := s.batches.Named(v.name, name)
 		o.doubtsKeys = o.doubtsKeys || b != nil && b.IsCanceled()
 	}
-	if c.found.Keys {
+	if c.found.Keys || c.found.Deduplication {
 		id, _, _ := copyIDOf(c.Properties)
 		for _, e := range s.running.Watched(v.name, id) {
 			o.doubtsKeys = o.doubtsKeys || isRunningCanceled(s, e)
@@ -61,14 +62,14 @@ func (o *txOverlay) takeKey(q *queue, key *uniqueKey) {
 	}
 	previous, _ := holderOf(o.state, q, key)
 	o.forgetKey(previous.ID)
-	o.takenKeys[key.in(q)] = true
+	putLazily(&o.takenKeys, key.in(q), true)
 }
 
 // forgetKey records that a stored job gives up its unique key, if it has one.
 func (o *txOverlay) forgetKey(id store.ID) {
 	_, _, hasKey := o.state.unique.Of(id)
 	if hasKey && !o.endedHolders[id] {
-		o.endedHolders[id] = true
+		putLazily(&o.endedHolders, id, true)
 		o.earlier.keys.unique--
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/jobkey"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -85,18 +86,26 @@ type txDelta struct {
 	keys            map[store.KeyID]int64 // ready messages per key, if the queue refuses by key-max-length
 	// ids is the change in the number of messages per deduplication ID. For an idWindow, it is 1
 	// for each new ID.
-	ids      map[dedupID]int
-	distinct int64 // change in the number of distinct IDs
-	expired  int   // expired IDs that would be removed
+	ids         map[dedupID]int
+	canceledIDs map[dedupID]int // the part of ids that countOriginals ignores
+	distinct    int64           // change in the number of distinct IDs
+	expired     int             // expired IDs that would be removed
 }
 
 func (s *State) newTxOverlay(ch *channel, requireRoute bool, r txRules) *txOverlay {
 	return &txOverlay{
 		state: s, channel: ch, requireRoute: requireRoute, rules: r, budget: s.env.Budget, deadQueue: ch.session.vhost.queues[DeadQueue] != nil,
 		settled: make(map[uint64]struct{}), producers: make(map[string]*sequenceWindow), deltas: make(map[uint64]*txDelta),
-		newBatches: make(map[string]bool), requests: make(map[dedupID]bool),
-		takenKeys: make(map[jobkey.Key]bool), endedHolders: make(map[store.ID]bool),
+		newBatches: make(map[string]bool),
 	}
+}
+
+// putLazily sets an element of a map that most transactions never need, and that may still be nil.
+func putLazily[K comparable, V any](m *map[K]V, key K, value V) {
+	if *m == nil {
+		*m = map[K]V{}
+	}
+	(*m)[key] = value
 }
 
 func (o *txOverlay) delta(serial uint64) *txDelta {
@@ -142,11 +151,11 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 	if taken && plan.sequence.Number != 0 {
 		o.recordSequence(&plan.sequence)
 	}
-	if plan.duplicateID || isRepeated || !taken {
+	if plan.duplicateID && !o.doubtsKeys || isRepeated || !taken {
 		return nil
 	}
 	if plan.hasRequest && plan.routed > 0 && !o.doubtsKeys {
-		o.requests[plan.requestID] = true
+		putLazily(&o.requests, plan.requestID, true)
 	}
 	plan.overlay, plan.earlier = o, &o.earlier
 	o.state.admit(&plan.arrival)
@@ -272,10 +281,7 @@ func (o *txOverlay) replacePredecessor(q *queue, key jobkey.Key, a *arrival) {
 	if replaced == (Usage{}) && s.debounced.CountIn(q.vhost.name)+len(o.replaceable) >= jobkey.PerVHostMax {
 		return
 	}
-	if o.replaceable == nil {
-		o.replaceable = map[jobkey.Key]Usage{}
-	}
-	o.replaceable[key] = usage
+	putLazily(&o.replaceable, key, usage)
 	o.earlier.usage.Sub(replaced)
 }
 
@@ -307,15 +313,12 @@ func (o *txOverlay) checkLength(q *queue, c *store.Content, takesRoom bool, find
 // addToKey counts one more ready message for a key.
 func (o *txOverlay) addToKey(q *queue, key store.KeyID) {
 	c := o.delta(q.serial)
-	if c.keys == nil {
-		c.keys = make(map[store.KeyID]int64)
-	}
-	c.keys[key]++
+	putLazily(&c.keys, key, c.keys[key]+1)
 }
 
 // duplicatesID reports whether an arrival's deduplication ID makes it a duplicate in the queue.
 func (o *txOverlay) duplicatesID(q *queue, a *arrival) bool {
-	if !o.state.checksIDsOf(q) || a.dedup.id == (dedupID{}) {
+	if !o.state.checksIDsOf(q) || a.dedup.id == (dedupID{}) || o.doubtsKeys {
 		return false
 	}
 	id := q.scopedID(a.dedup.id, a.content.Properties)
@@ -323,7 +326,8 @@ func (o *txOverlay) duplicatesID(q *queue, a *arrival) bool {
 		return q.hasID(o.state, id) || o.delta(q.serial).ids[id] > 0
 	}
 	o.resolvePending()
-	return q.countOriginals(o.state, id)+o.delta(q.serial).ids[id] > 0
+	d := o.delta(q.serial)
+	return q.countOriginals(o.state, id)+d.ids[id]-d.canceledIDs[id] > 0
 }
 
 // addID adds a new deduplication ID to the delta of an exchange or a queue. w is the object's ID
@@ -332,7 +336,7 @@ func (o *txOverlay) duplicatesID(q *queue, a *arrival) bool {
 func (o *txOverlay) addID(serial uint64, id dedupID, w *idWindow, known int, size int64) (ok bool) {
 	c := o.delta(serial)
 	if w != nil {
-		if known = len(w.expiries); o.rules == txRulesExact {
+		if known = len(w.positions); o.rules == txRulesExact {
 			known = w.used(&o.state.env)
 		}
 		o.expireIDs(w, c)
@@ -478,11 +482,16 @@ func (o *txOverlay) addReady(q *queue, properties []byte, bodyBytes int) {
 
 // countID mirrors generation.countID.
 func (o *txOverlay) countID(q *queue, properties []byte, n int) {
-	id, ok := dedupIDFromProperties(properties)
+	found, _ := content.Scan(properties)
+	id, ok := dedupIDIn(&found)
 	if !ok {
 		return
 	}
 	c, before := o.delta(q.serial), q.newest().ids[id]
+	name, _ := batchNameIn(found.Headers, content.HeaderBatch)
+	if isCanceledWhenSealed(o.state, q.vhost, name) {
+		putLazily(&c.canceledIDs, id, c.canceledIDs[id]+n)
+	}
 	had := before+c.ids[id] > 0
 	c.ids[id] += n
 	switch has := before+c.ids[id] > 0; {

@@ -27,3 +27,6 @@ const (
 	// TracedJobRecords stores a job's trace ID in its events.
 	TracedJobRecords = Level7
 )
+
+// IndexedIDs charges no search for finding a deduplication ID or an idempotency key in its window.
+const IndexedIDs = Level7

@@ -198,6 +198,9 @@ func (c *memCluster) start(i int) {
 		defer close(m.done)
 		n.Run(ctx, m)
 	}()
+	// Until then, the node refuses calls. A leader would not ask again for its feature level,
+	// because no gossip announces one here.
+	<-n.attached
 }
 
 // crash ends a process like kill -9, except that it waits for the goroutines to exit.

@@ -159,6 +159,9 @@ func (d *directory) adopt(id stream.SegmentID, from string) error {
 	if err := d.make(); err != nil {
 		return err
 	}
+	if os.Link(from, d.pathOf(id)) == nil { // There was no old file.
+		return nil
+	}
 	incoming := filepath.Join(*d.path.Load(), incomingName)
 	if err := removeIfExists(incoming); err != nil {
 		return err

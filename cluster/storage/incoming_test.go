@@ -163,6 +163,30 @@ func TestInterruptedTransferContinues(t *testing.T) {
 	follower.must(follower.receive(stream))
 }
 
+func TestTransferWithoutAnOffer(t *testing.T) {
+	leader := newSegmentNode(t)
+	leader.add("new content")
+	whole, _ := leader.snapshot(9).Without(nil)
+	stream, err := io.ReadAll(whole)
+	leader.must(err)
+
+	t.Run("creates the directory", func(t *testing.T) {
+		follower := newSegmentNode(t)
+		follower.must(follower.receive(stream))
+	})
+	t.Run("does not write to a linked file", func(t *testing.T) {
+		follower := newSegmentNode(t)
+		follower.add("old")
+		name := follower.segments[0].Name
+		incoming := follower.Incoming.folder
+		follower.must(os.Mkdir(incoming.Path, 0o700))
+		follower.must(os.Link(follower.pathOf(name), incoming.SegmentPath(name)))
+
+		follower.must(follower.receive(stream))
+		follower.must(follower.segments[0].VerifyAt(follower.pathOf(name)))
+	})
+}
+
 func TestOfferWithABadNameIsRefused(t *testing.T) {
 	t.Parallel()
 	n := newSegmentNode(t)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/triagemq/triagemq/broker/datafile"
 )
@@ -40,13 +41,7 @@ func (r *segmentReceiver) BeginSegment(held datafile.Segment) (io.WriteCloser, e
 	path, have := in.folder.SegmentPath(held.Name), in.held[held.Name]
 	delete(in.held, held.Name)
 	if held.Bytes == 0 {
-		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, err
-		}
-		if err := os.MkdirAll(in.folder.Path, 0o700); err != nil {
-			return nil, err
-		}
-		return r.sink.create(path)
+		return r.create(path)
 	}
 	if have != (heldFile{Segment: held, partial: true}) {
 		return nil, notHeld(held)
@@ -56,6 +51,25 @@ func (r *segmentReceiver) BeginSegment(held datafile.Segment) (io.WriteCloser, e
 		return nil, err
 	}
 	return r.sink.syncing(f), nil
+}
+
+// create creates a segment's file. It replaces a file of that name instead of writing to it,
+// because that file may be linked elsewhere. A snapshot can have thousands of segments, so the
+// usual case takes only one call.
+func (r *segmentReceiver) create(path string) (io.WriteCloser, error) {
+	f, err := r.sink.create(path)
+	switch {
+	case errors.Is(err, fs.ErrExist):
+		err = os.Remove(path)
+	case errors.Is(err, fs.ErrNotExist):
+		err = os.MkdirAll(filepath.Dir(path), 0o700)
+	default:
+		return f, err
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r.sink.create(path)
 }
 
 // EndSegment implements datafile.Receiver.

@@ -24,6 +24,8 @@ const (
 type file struct {
 	backing *os.File
 	size    atomic.Int64 // written under mu
+	// usedBytes is the volume's total, which includes size while the file has a name.
+	usedBytes *atomic.Int64
 
 	mu         sync.Mutex // guards the fields below and serializes changes to backing
 	syncedSize int64      // size at the last fsync
@@ -34,10 +36,33 @@ type file struct {
 	// number.
 	cachedOnly map[int64][]byte
 	modified   time.Time
+	named      bool // a directory entry refers to the file
 }
 
-func newFile(backing *os.File) *file {
-	return &file{backing: backing, syncedPages: map[int64][]byte{}, cachedOnly: map[int64][]byte{}, modified: time.Now()}
+func newFile(backing *os.File, usedBytes *atomic.Int64) *file {
+	return &file{
+		backing: backing, usedBytes: usedBytes,
+		syncedPages: map[int64][]byte{}, cachedOnly: map[int64][]byte{}, modified: time.Now(),
+	}
+}
+
+func (f *file) setNamed(named bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.named {
+		f.usedBytes.Add(-f.size.Load())
+	}
+	if named {
+		f.usedBytes.Add(f.size.Load())
+	}
+	f.named = named
+}
+
+func (f *file) setSizeLocked(size int64) {
+	before := f.size.Swap(size)
+	if f.named {
+		f.usedBytes.Add(size - before)
+	}
 }
 
 // readAt reads from the backing file. The kernel asks only for pages that are not in its cache, so
@@ -62,7 +87,7 @@ func (f *file) writeAt(b []byte, at int64) (int, error) {
 		return 0, err
 	}
 	n, err := f.backing.WriteAt(b, at)
-	f.size.Store(max(f.size.Load(), at+int64(n)))
+	f.setSizeLocked(max(f.size.Load(), at+int64(n)))
 	f.modified = time.Now()
 	return n, err
 }
@@ -82,7 +107,7 @@ func (f *file) truncate(size int64) error {
 	if err := f.backing.Truncate(size); err != nil {
 		return err
 	}
-	f.size.Store(size)
+	f.setSizeLocked(size)
 	f.modified = time.Now()
 	return nil
 }
@@ -177,7 +202,7 @@ func (f *file) losePower(s survival) error {
 	if err := f.backing.Truncate(size); err != nil {
 		return err
 	}
-	f.size.Store(size)
+	f.setSizeLocked(size)
 	f.syncedSize = size
 	clear(f.syncedPages)
 	clear(f.cachedOnly)

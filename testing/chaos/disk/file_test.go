@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -162,7 +163,7 @@ func openFile(t failer) *file {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return newFile(backing)
+	return newFile(backing, new(atomic.Int64))
 }
 
 func write(t failer, f *file, b []byte, at int64) {

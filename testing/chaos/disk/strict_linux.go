@@ -86,7 +86,15 @@ func (s *strict) setFaults(faults faultSet) error {
 }
 
 func (s *strict) losePower(random *rand.Rand) error {
-	return s.fs.volume.losePower(newSurvival(random))
+	cached := s.fs.volume.list(rootInode)
+	err := s.fs.volume.losePower(newSurvival(random))
+	for name := range cached {
+		status := s.fs.kernel.EntryNotify(rootInode, name)
+		if status != fuse.OK && status != fuse.ENOENT {
+			err = errors.Join(err, fmt.Errorf("removing %s from the kernel's cache: %v", name, status))
+		}
+	}
+	return err
 }
 
 func (s *strict) close() error {

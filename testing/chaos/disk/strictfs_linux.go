@@ -17,8 +17,8 @@ import (
 //
 // The kernel caches contents and attributes, which is safe because all changes go through the
 // kernel. A memory-mapped file, as bbolt uses, therefore reflects writes immediately. It also
-// caches names, except those in the root directory. Every path therefore still blocks during a
-// freeze, and leads to the new inodes after a power loss.
+// caches names. Every path begins with a name in the root directory, so it is enough to expire
+// those after a power loss.
 type strictFS struct {
 	fuse.RawFileSystem // refuses all other requests
 	kernel             *fuse.Server
@@ -39,6 +39,10 @@ type strictFS struct {
 
 // cacheTimeout is how long the kernel may cache attributes and names.
 const cacheTimeout = time.Hour
+
+// rootCacheTimeout applies to the names in the root directory. It is short, so that every path
+// soon blocks during a freeze. Without this cache, each call would need a further request.
+const rootCacheTimeout = 50 * time.Millisecond
 
 func newStrictFS(v *volume) *strictFS {
 	s := &strictFS{RawFileSystem: fuse.NewDefaultRawFileSystem(), volume: v}
@@ -119,8 +123,9 @@ func (s *strictFS) Lookup(_ <-chan struct{}, in *fuse.InHeader, name string, out
 // fillEntry fills in the response for an inode that was looked up or created.
 func fillEntry(parent uint64, n *inode, out *fuse.EntryOut) {
 	out.NodeId, out.Generation = n.number, 1
-	if parent != rootInode {
-		out.SetEntryTimeout(cacheTimeout)
+	out.SetEntryTimeout(cacheTimeout)
+	if parent == rootInode {
+		out.SetEntryTimeout(rootCacheTimeout)
 	}
 	out.SetAttrTimeout(cacheTimeout)
 	fillAttr(n, &out.Attr)

@@ -20,6 +20,7 @@ type volume struct {
 	// had when the file was created.
 	store     string
 	sizeBytes int64
+	usedBytes atomic.Int64 // total length of the files that have a name, including holes
 
 	mu          sync.RWMutex // guards the fields below and all directories
 	inodes      map[uint64]*inode
@@ -42,8 +43,12 @@ type inode struct {
 
 // addLinks does nothing if n is nil.
 func (n *inode) addLinks(delta int32) {
-	if n != nil {
-		n.links.Add(delta)
+	if n == nil {
+		return
+	}
+	links := n.links.Add(delta)
+	if n.content != nil {
+		n.content.setNamed(links > 0)
 	}
 }
 
@@ -124,7 +129,7 @@ func (v *volume) create(parent uint64, name string, mode uint32) (*inode, syscal
 		if err != nil {
 			return nil, errnoOf(err)
 		}
-		n.content, n.openCount = newFile(backing), 1
+		n.content, n.openCount = newFile(backing, &v.usedBytes), 1
 	}
 	v.inodes[n.number] = n
 	dir.update(entryChange{name: n})
@@ -255,24 +260,14 @@ func (n *inode) discard() {
 func (v *volume) free() int64 {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return max(0, v.sizeBytes-v.fillerBytes-v.usedBytesLocked())
-}
-
-// usedBytesLocked returns the total length of the files that have a name, including holes.
-func (v *volume) usedBytesLocked() (sum int64) {
-	for _, n := range v.inodes {
-		if n.content != nil && n.links.Load() > 0 {
-			sum += n.content.size.Load()
-		}
-	}
-	return sum
+	return max(0, v.sizeBytes-v.fillerBytes-v.usedBytes.Load())
 }
 
 // fill occupies all free space except leaveBytes.
 func (v *volume) fill(leaveBytes int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.fillerBytes = max(0, v.sizeBytes-v.usedBytesLocked()-leaveBytes)
+	v.fillerBytes = max(0, v.sizeBytes-v.usedBytes.Load()-leaveBytes)
 }
 
 func (v *volume) unfill() {
@@ -286,6 +281,9 @@ func (v *volume) unfill() {
 func (v *volume) losePower(s survival) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	for _, n := range v.inodes {
+		n.addLinks(-n.links.Load()) // rebuild links the files that survive.
+	}
 	after := map[*inode]*inode{}
 	if _, err := v.rebuild(v.inodes[rootInode], s, after); err != nil {
 		return err

@@ -217,6 +217,36 @@ func TestFullVolume(t *testing.T) {
 	}
 }
 
+func TestFreeSpaceFollowsLinksAndPowerLoss(t *testing.T) {
+	const sizeBytes = 1 << 20
+	s := shell{t, newVolume(t.TempDir(), sizeBytes)}
+	expectUsed := func(when string, want int64) {
+		t.Helper()
+		if got := sizeBytes - s.v.free(); got != want {
+			t.Errorf("%s, %d bytes are used, want %d", when, got, want)
+		}
+	}
+	s.do("write a")
+	a := s.v.find(s.number("a"))
+	must(a.content.writeAt(make([]byte, 1000), 0))(t)
+	a.content.sync()
+	if _, errno := s.v.link(a.number, rootInode, "b"); errno != 0 {
+		t.Fatal(errno)
+	}
+	s.do("fsync .")
+	expectUsed("with two names", 1000)
+	s.do("rm a")
+	expectUsed("with one name", 1000)
+	s.do("rm b")
+	must(a.content.writeAt(make([]byte, 2000), 0))(t)
+	expectUsed("without a name", 0)
+	s.do("write unsynced")
+	if err := s.v.losePower(newSurvival(nil)); err != nil {
+		t.Fatal(err)
+	}
+	expectUsed("after a power loss", 1000)
+}
+
 func must[T any](v T, err error) func(*testing.T) T {
 	return func(t *testing.T) T {
 		t.Helper()

@@ -150,10 +150,17 @@ func QueueLength(n *Node, queue string) (ready int, err error) {
 
 // OnChannel calls f with a channel on a new connection, which it closes afterward.
 func OnChannel(n *Node, f func(*amqp.Channel) error) error {
+	return OnChannelContext(context.Background(), n, f)
+}
+
+// OnChannelContext is like OnChannel, but the channel's calls fail when ctx ends.
+func OnChannelContext(ctx context.Context, n *Node, f func(*amqp.Channel) error) error {
 	conn, err := amqp.Dial(n.URL())
 	if err != nil {
 		return err
 	}
+	stop := context.AfterFunc(ctx, func() { _ = conn.CloseDeadline(time.Now()) })
+	defer stop()
 	defer conn.Close()
 	ch, err := conn.Channel()
 	if err != nil {

@@ -56,13 +56,14 @@ func isOwnRetry(s *State, ch *channel, c *scannedPublish, plan *publishPlan) boo
 		return false
 	}
 	plan.vhost, plan.content = ch.session.vhost, store.Content{RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
-	from, isCopy := findOriginal(s, ch, plan, &c.found, false)
+	from, isCopy := chooseOriginal(s, findOriginals(s, ch, plan, &c.found, false))
 	return isCopy && !from.isTask && from.isOwn // Celery declares its retries.
 }
 
 // noteDebounceID marks an arriving job with a debounce ID, so that it is watched while it runs. Its
 // queue may begin to debounce only after the delivery, but before the job's retry arrives. A job
-// with its own period is left out, because a new request for it would be mistaken for a retry.
+// that is published with x-job-debounce-for is not marked, because enqueuing it again would then be
+// mistaken for a retry.
 func noteDebounceID(s *State, q *queue, a *arrival, e store.Entry) {
 	if s.env.Level >= feature.RetryCopies && !a.ownDebounce.On() && a.seriesIn(s, q).exists {
 		q.newest().messages.SetNote(e, store.HasDebounceID, 1)
@@ -80,7 +81,7 @@ func watchIfNeeded(s *State, q *queue, e store.Entry) {
 
 func (q *queue) watchesAllJobs() bool { return q.args.Debounce.On() || q.args.Deduplication.On }
 
-// watchJob makes a running job known to findOriginal.
+// watchJob makes a running job known to findOriginals.
 func watchJob(s *State, v *vhost, e store.Entry) {
 	if s.env.Level < feature.RetryCopies || s.diverged {
 		return
@@ -100,6 +101,9 @@ type original struct {
 	queue    *queue
 	isTask   bool
 	isOwn    bool // it runs on the channel that publishes the copy
+	// hasOnlyDebounceID means that the job's queue does not debounce yet, and that the job has no
+	// membership or cancellation to pass on.
+	hasOnlyDebounceID bool
 	// next is the serial of the destination at which the job continues, and state is what a member
 	// counts as there.
 	next  uint64
@@ -113,11 +117,12 @@ func applyRetryRule(s *State, ch *channel, plan *publishPlan, found *content.Sum
 		return false
 	}
 	isDeclared := isDeclaredRetry(s.env.Level, found.Headers)
-	from, isCopy := findOriginal(s, ch, plan, found, isDeclared)
-	if found.Debounce && (isCopy || isDeclared) && mayReplaceNewerJob(s, &plan.arrival) {
+	fitting := findOriginals(s, ch, plan, found, isDeclared)
+	if found.Debounce && (len(fitting) > 0 || isDeclared) && mayReplaceNewerJob(s, &plan.arrival) {
 		plan.content.Properties = withoutDebounceID(plan.content.Properties)
 		plan.series = arrivalSeries{}
 	}
+	from, isCopy := chooseOriginal(s, fitting)
 	return isCopy && continueJob(s, plan, &from, isDeclared)
 }
 
@@ -152,17 +157,16 @@ func continueJob(s *State, plan *publishPlan, from *original, isDeclared bool) b
 	return true
 }
 
-// findOriginal returns the running job that a publish on a channel continues. A job that was routed
-// to several queues can run several times. If the publish fits two of those equally well, it
-// continues neither, because taking the wrong one would hide that one's failure.
-func findOriginal(s *State, ch *channel, plan *publishPlan, found *content.Summary, isDeclared bool) (best original, ok bool) {
+// findOriginals returns the running jobs that a publish on a channel fits best. There can be
+// several, because a job that was routed to several queues runs in each of them.
+func findOriginals(s *State, ch *channel, plan *publishPlan, found *content.Summary, isDeclared bool) []original {
 	if s.diverged || !s.running.HasWatched(plan.vhost.name) {
-		return best, false
+		return nil
 	}
 	s.env.Work += workRetry + len(plan.content.Properties)/propertyBytesPerWork
 	id, isTask, hasID := copyIDOf(plan.content.Properties)
 	if !hasID {
-		return best, false
+		return nil
 	}
 	bestRank := -1
 	var fitting []original // those that have bestRank
@@ -173,6 +177,10 @@ func findOriginal(s *State, ch *channel, plan *publishPlan, found *content.Summa
 		if from.queue == nil || namesOtherBatch(s, e, found) || !isTask && !hasBody(s, &info, plan.content.Body) {
 			continue
 		}
+		from.hasOnlyDebounceID = isWatchedOnlyForDebounceID(s, from.queue, e)
+		if from.hasOnlyDebounceID && len(plan.delay.exchanges) == 0 {
+			continue // Only a delayed copy can arrive after this queue has begun to debounce.
+		}
 		from.next, from.state = plan.continuationOf(s, from.queue, ttlOf(found) != noTTL, isDeclared)
 		switch rank := from.rank(); {
 		case from.next == 0:
@@ -182,11 +190,18 @@ func findOriginal(s *State, ch *channel, plan *publishPlan, found *content.Summa
 			fitting = append(fitting, from)
 		}
 	}
-	return chooseOriginal(s, fitting)
+	return fitting
 }
 
-// chooseOriginal breaks the tie when a copy could be the retry of several running jobs. A job can
-// run twice in one queue, for example after a replay of an attempt that has already been retried.
+// isWatchedOnlyForDebounceID reports whether noteDebounceID is the only reason to watch a job.
+func isWatchedOnlyForDebounceID(s *State, q *queue, e store.Entry) bool {
+	hasOtherReason := q.watchesAllJobs() || linkOf(s, e).state() == batch.Pending || isRunningCanceled(s, e)
+	return !hasOtherReason && s.store.Note(e, store.HasDebounceID) != 0
+}
+
+// chooseOriginal returns the running job that a copy continues. If jobs in two queues fit equally
+// well, it continues neither, because taking the wrong one would hide that one's failure. A job can
+// also run twice in one queue, for example after a replay of an attempt that has been retried.
 // Both runs do the same work, so the one for which a batch is waiting counts as the original.
 func chooseOriginal(s *State, fitting []original) (chosen original, ok bool) {
 	inOtherQueue := func(o original) bool { return o.queue != fitting[0].queue }
@@ -210,12 +225,14 @@ func isRunningCanceled(s *State, e store.Entry) bool {
 // rank says how well a running job fits a copy.
 func (o *original) rank() int {
 	switch {
+	case o.hasOnlyDebounceID:
+		return 0
 	case o.isOwn:
-		return 2
+		return 3
 	case o.next == o.queue.serial:
-		return 1
+		return 2
 	}
-	return 0
+	return 1
 }
 
 // namesOtherBatch reports whether a publish names a batch to which the running job does not belong.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -68,6 +69,52 @@ func TestRetryReplacesNoJobIfDebouncingBeginsAfterTheDelivery(t *testing.T) {
 			d.wantQueue("q", "final waits, draft")
 		})
 	}
+}
+
+func TestDebouncedJobThatAlsoRunsInAnotherQueue(t *testing.T) {
+	worker := driverChannel
+	worker.Channel++
+	draft, final := throughExchange("amq.fanout", seriesJob("draft")), throughExchange("amq.fanout", seriesJob("final"))
+	for name, c := range map[string]struct {
+		bothDebounce bool
+		runsIn       []string
+		want         string
+	}{
+		"retry":                  {false, []string{"q", "done"}, "final waits, draft"},
+		"retry, both debouncing": {true, []string{"q", "done"}, "final waits, draft"},
+		"new request":            {false, []string{"done"}, "draft, draft waits"}, // The first one is already due.
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newNewestBatchDriver(t)
+			d.debounce(1000, 0)
+			if c.bothDebounce {
+				d.setQueuePolicy("done", arguments.PolicyDebounce, int64(1000))
+			}
+			fanoutStep("q", "done")(d)
+			d.apply(&command.OpenChannel{Ref: worker}, draft)
+			d.advance(1000)
+			for _, queue := range c.runsIn {
+				d.apply(&command.Get{Ref: worker, Queue: queue})
+			}
+			d.apply(final, draft, &command.Ack{Ref: worker, Multiple: true})
+			d.wantQueue("q", c.want)
+		})
+	}
+}
+
+func TestMemberWithADebounceIDPassesItsBatchToItsRetry(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	member := seriesJob("a", content.HeaderBatch, "b")
+	d.apply(member, getFrom("q"), member, ackAll())
+	d.wantBatch("b", "pending=1")
+}
+
+func TestCanceledTaskWithADebounceIDIsNotRetried(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.apply(celeryTask("t", 0, content.HeaderDebounceID, "7"), getFrom("q"))
+	d.cancelJob("t", cancelMarked)
+	d.apply(celeryTask("t", 1, content.HeaderDebounceID, "7"), ackAll())
+	d.wantQueue("q", "")
 }
 
 func TestRepeatedJobWithItsOwnPeriodIsNoRetry(t *testing.T) {

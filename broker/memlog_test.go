@@ -198,8 +198,8 @@ func (c *memCluster) start(i int) {
 		defer close(m.done)
 		n.Run(ctx, m)
 	}()
-	// Until then, the node refuses calls. A leader would not ask again for its feature level,
-	// because no gossip announces one here.
+	// The node refuses calls until it is attached. A leader would not ask again for its feature
+	// level, because no gossip announces one here.
 	<-n.attached
 }
 

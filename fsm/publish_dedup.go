@@ -83,7 +83,7 @@ type idWindow struct {
 	serial    uint64
 	vhost     *vhost
 	owner     uint64          // serial of the exchange, queue or virtual host
-	positions map[dedupID]int // the index in order of each ID, plus removed
+	positions map[dedupID]int // order[positions[id]-removed] is the element for id
 	removed   int             // how many elements have left the front of order
 	peak      idPeak
 	order     []expiringID // sorted by expiry time
@@ -176,8 +176,8 @@ func (w *idWindow) add(r expiringID, receipt Receipt) {
 	w.total.Add(w.sum(len(w.order) - 1))
 }
 
-// updatePosition applies element i of order to positions. If an ID has several elements with the
-// same time, the first one counts.
+// updatePosition records the position of w.order[i], or forgets its ID if that element frees it.
+// If an ID has several elements with the same time, the first one counts.
 func (w *idWindow) updatePosition(i int) {
 	switch r := w.order[i]; {
 	case r.owner == idFreed:

@@ -23,7 +23,7 @@ func (w *idWindow) isDuplicate(s *State, id dedupID) bool {
 const batchesPerIDMax = 64
 
 // countOriginals counts the messages with this ID that can still run, in a queue without a window.
-// If too many batches share the ID, it leaves out the members of those that it does not examine.
+// While a canceled inner batch exists, it counts the members of at most batchesPerIDMax batches.
 func (q *queue) countOriginals(s *State, id dedupID) int {
 	gen := q.newest()
 	if len(s.batches.CanceledWhenSealed(q.vhost.name)) == 0 {

@@ -69,7 +69,7 @@ func (w *idWindow) used(env *kernel.Env) int {
 func (w *idWindow) indexOf(env *kernel.Env, id dedupID) int {
 	i := w.positions[id] - w.removed
 	if env.Level < feature.IndexedIDs {
-		// Earlier versions search the IDs of one millisecond, and all replicas must charge the same.
+		// Earlier versions search the IDs of one millisecond. All replicas must charge for that.
 		env.Work += i - w.countExpired(w.order[i].untilMillis-1)
 	}
 	return i

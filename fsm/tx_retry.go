@@ -65,8 +65,10 @@ func releaseUniqueKey(s *State, ch *channel, req *settleRequest) {
 	info := s.store.Info(e)
 	gen, end := s.generations[info.Queue], req.settlement
 	if gen.queue != nil {
-		report, _ := s.findReport(gen.queue, e, &info, nil) // The settlement pays for this.
-		end = end.withReport(report)                        // A snooze saves the last attempt.
+		// A job that reported a snooze stays in its queue, even after its last attempt. The work of
+		// finding the report is charged later, when the ack or nack is executed.
+		report, _ := s.findReport(gen.queue, e, &info, nil)
+		end = end.withReport(report)
 	}
 	next, _ := gen.dispositionOf(&info, &end, s.store.Note(e, store.Snoozes))
 	if next == dispositionRemove || next == dispositionDeadLetter {

@@ -28,5 +28,5 @@ const (
 	TracedJobRecords = Level7
 )
 
-// IndexedIDs charges no search for finding a deduplication ID or an idempotency key in its window.
+// IndexedIDs makes the work of looking up a deduplication ID or an idempotency key constant.
 const IndexedIDs = Level7

@@ -62,7 +62,8 @@ func FuzzFilter(f *testing.F) {
 		if len(filter.Headers) > filterHeadersMax || len(filter.Body) > filterTextBytesMax || !slices.Contains(append(browse.Reasons(), ""), filter.Death.Reason) {
 			t.Fatalf("accepted the filter %+v, which exceeds a limit or has an unknown reason", filter)
 		}
-		filter.Matches(&m, 1)
+		applied := filter // Matches fills a cache in the filter, which is not encoded.
+		applied.Matches(&m, 1)
 		for _, values := range query {
 			if slices.ContainsFunc(values, func(v string) bool { return !utf8.ValidString(v) }) {
 				return // A background move rejects invalid UTF-8, so this filter is never encoded.

@@ -110,9 +110,11 @@ func isNotFound(err error) bool {
 	return errors.As(err, &r) && r.status == http.StatusNotFound
 }
 
-func (m managementClient) messagesPath(queue string) string {
-	return "queues/" + m.vhost + "/" + url.PathEscape(queue) + "/messages"
+func (m managementClient) queuePath(queue string) string {
+	return "queues/" + m.vhost + "/" + url.PathEscape(queue)
 }
+
+func (m managementClient) messagesPath(queue string) string { return m.queuePath(queue) + "/messages" }
 
 func (m managementClient) movePath(name string) string {
 	return "moves/" + m.vhost + "/" + url.PathEscape(name)

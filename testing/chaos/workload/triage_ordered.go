@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"net/http"
@@ -28,11 +29,13 @@ const (
 	orderedKeys = 20
 	// failedHeads is the number of keys whose first job fails before each detour.
 	failedHeads = 6
-	// orderedRetryMillis outlasts the listing between a failure and the next operation. It is short
-	// enough that some retries become due during an operation.
+	// orderedRetryMillis usually outlasts the listing between a failure and the next operation. It
+	// is short enough that some retries become due during an operation.
 	orderedRetryMillis = 1500
 	// blockAttemptsMax limits how often jobs fail before one detour.
 	blockAttemptsMax = 3
+	// retryGrowth multiplies the retry delay from one of those attempts to the next.
+	retryGrowth = 3
 
 	// revisionHeader holds the number of edits of a job, in decimal.
 	revisionHeader = "chaos-revision"
@@ -41,7 +44,7 @@ const (
 func newOrderedTriage(env Env) Workload {
 	const noLargeMessages = math.MaxUint64
 	w := newTriageWorkload(env, noLargeMessages, fullByCount(env))
-	w.ordered = true
+	w.ordered, w.retryMillis = true, orderedRetryMillis
 	return w
 }
 
@@ -144,16 +147,42 @@ func (w *triageWorkload) finishOrderedRound(ctx context.Context, first bool) err
 	))
 }
 
-// blockKeys makes the first jobs of some keys wait for a retry. It does so again if a fault or a
-// busy machine has delayed the listing until their wait was over. It does not pause afterward.
+// blockKeys makes the first jobs of some keys wait for a retry. If a fault or a busy machine delays
+// the listing until that wait is over, it tries again with a longer wait. It does not pause
+// afterward.
 func (w *triageWorkload) blockKeys(ctx context.Context, queue string) error {
+	delayMillis := orderedRetryMillis
 	for range blockAttemptsMax {
+		if err := w.setRetryDelay(ctx, delayMillis); err != nil {
+			return err
+		}
 		err := w.operateAndList(ctx, &history.Operation{Action: history.Retry, From: queue, To: queue})
 		if err != nil || slices.ContainsFunc(w.listed, isRetrying) {
 			return err
 		}
+		delayMillis *= retryGrowth
 	}
 	return nil // The checker reports a run in which this never succeeds.
+}
+
+// setRetryDelay overrides the back-off of both ordered queues. A refusal is not an error, because
+// the workload also runs for users who may not set overrides.
+func (w *triageWorkload) setRetryDelay(ctx context.Context, millis int) error {
+	if millis == w.retryMillis {
+		return nil
+	}
+	w.retryMillis = millis
+	body := fmt.Sprintf(`{"value": {"delayed-retry-min": %d, "delayed-retry-max": %[1]d}}`, millis)
+	err := w.retry(ctx, func(ctx context.Context, c *operatorConn) error {
+		override := func(queue string) error {
+			return c.send(ctx, http.MethodPost, c.queuePath(queue)+"/overrides", body, nil)
+		}
+		return c.linearizable(func() error { return errors.Join(override(w.work), override(w.parked)) })
+	})
+	if errors.As(err, new(*refusal)) {
+		return nil
+	}
+	return err
 }
 
 func isRetrying(job history.Value) bool { return job.Retrying }

@@ -132,7 +132,12 @@ func Declare(n *Node, queue string, args amqp.Table) error {
 
 // DeleteQueue deletes a queue through a node. The queue need not exist.
 func DeleteQueue(n *Node, queue string) error {
-	return OnChannel(n, func(ch *amqp.Channel) error {
+	return DeleteQueueContext(context.Background(), n, queue)
+}
+
+// DeleteQueueContext is like DeleteQueue, but fails when ctx ends.
+func DeleteQueueContext(ctx context.Context, n *Node, queue string) error {
+	return OnChannelContext(ctx, n, func(ch *amqp.Channel) error {
 		_, err := ch.QueueDelete(queue, false, false, false)
 		return err
 	})

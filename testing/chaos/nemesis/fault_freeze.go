@@ -75,7 +75,7 @@ func (k fileKind) freeze(ctx context.Context, a *Arena, n *harness.Node) (healFu
 		err := d.Resume()
 		awaitExit(ctx, n, exitTimeout)
 		user.Wait()
-		return errors.Join(err, a.restartAfterFailure(n), harness.DeleteQueue(other, freezeObject))
+		return errors.Join(err, a.restartAfterFailure(n), harness.DeleteQueueContext(ctx, other, freezeObject))
 	}
 	if k.prepare != nil {
 		if err := k.prepare(ctx, n, other); err != nil {
@@ -94,13 +94,9 @@ func (k fileKind) freeze(ctx context.Context, a *Arena, n *harness.Node) (healFu
 // fault, a node can be ready although it needs a snapshot. It does not use its log until that has
 // arrived, and then it disconnects its clients.
 func (a *Arena) awaitFollowing(ctx context.Context) error {
-	// Deleting a missing queue succeeds, and takes a log entry.
-	appendEntry := func(ch *amqp.Channel) error {
-		_, err := ch.QueueDelete(freezeObject, false, false, false)
-		return err
-	}
 	for _, n := range a.activeNodes() {
-		err := pollFor(ctx, readyTimeout, func(ctx context.Context) error { return harness.OnChannelContext(ctx, n, appendEntry) })
+		// Deleting a missing queue succeeds, and takes a log entry.
+		err := pollFor(ctx, readyTimeout, func(ctx context.Context) error { return harness.DeleteQueueContext(ctx, n, freezeObject) })
 		if err != nil {
 			return fmt.Errorf("%s does not apply the log: %w", n.Name, err)
 		}

@@ -126,6 +126,17 @@ func TestRepeatedJobWithItsOwnPeriodIsNoRetry(t *testing.T) {
 	d.wantQueue("q", "draft waits")
 }
 
+// A delivery has no x-job-debounce-for, so neither has the copy that a framework makes of it.
+func TestCopyOfAJobWithItsOwnPeriodReplacesNoJob(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.apply(seriesJob("draft", content.HeaderDebounceFor, int32(1000)))
+	d.advance(1000)
+	retry := seriesJob("draft")
+	retry.Properties = messagesByID(d.state, "q")[0].Properties
+	d.apply(getFrom("q"), seriesJob("final", content.HeaderDebounceFor, int32(1000)), retry, ackAll())
+	d.wantQueue("q", "final waits, draft")
+}
+
 func TestOnlyJobsWithADebounceIDAreNoted(t *testing.T) {
 	for name, c := range map[string]struct {
 		driver *batchDriver

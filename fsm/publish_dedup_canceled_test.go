@@ -50,16 +50,28 @@ func (d *batchDriver) cancelOuterBatch() {
 }
 
 func TestIDOfManyCanceledInnerBatches(t *testing.T) {
+	for _, batches := range []int{batchesPerIDMax, batchesPerIDMax + 1} {
+		d := newNewestBatchDriver(t, argDeduplication, true)
+		d.addCanceledInnerBatches(batches)
+		d.apply(jobWithSameID("again"), jobWithSameID("duplicate"), getFrom("q"))
+		d.wantQueue("q", "again")
+	}
+}
+
+func TestCostOfAnIDOfManyCanceledInnerBatches(t *testing.T) {
 	d := newKeysDriver(t, argDeduplication, true)
+	d.addCanceledInnerBatches(batchesPerIDMax + 1)
+	d.apply(jobWithSameID("again"))
+	d.wantOriginals(1, batchesPerIDMax)
+}
+
+// addCanceledInnerBatches adds n batches, each of which has one member with the ID "same".
+func (d *batchDriver) addCanceledInnerBatches(n int) {
 	d.cancelOuterBatch()
-	for i := range batchesPerIDMax + 1 {
+	for i := range n {
 		name := fmt.Sprint("inner ", i)
 		d.apply(jobWithSameID("member", content.HeaderBatch, name), innerSeal(name))
 	}
-	d.apply(jobWithSameID("again"), jobWithSameID("duplicate"))
-	d.wantOriginals(1, batchesPerIDMax)
-	d.apply(getFrom("q"))
-	d.wantQueue("q", "again")
 }
 
 func TestIDOfManyBatchesThatAreNotCanceled(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 
 // rabbitMQPort is the first of RabbitMQ's four ports: one for AMQP, one for the management API and
 // two for Erlang.
-const rabbitMQPort = 25700
+const rabbitMQPort = firstPort + 100
 
 // RabbitMQ is a running instance of the Reference, the RabbitMQ installation that TriageMQ is
 // compared with.

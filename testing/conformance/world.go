@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/testing/harness"
+	"github.com/triagemq/triagemq/testing/ports"
 )
 
 // The default ports of AMQP clients and management API clients, and the SQS and Kafka ports of
@@ -26,7 +27,7 @@ const (
 )
 
 // firstPort is the first of the nodes' own ports. Each node has four.
-const firstPort = 25600
+const firstPort = ports.FirstUnused
 
 // World is the environment that a suite runs against. It is either a new cluster or a RabbitMQ,
 // behind balancers on the standard ports.
@@ -50,12 +51,12 @@ type World struct {
 
 // OpenWorld starts three nodes and waits until they are ready. Close stops them.
 func OpenWorld(ctx context.Context, binary, dir string, cache *Cache, logf func(string, ...any), args ...string) (*World, error) {
-	ports := make([]int, 12)
-	for k := range ports {
-		ports[k] = firstPort + k
+	nodePorts := make([]int, 12)
+	for k := range nodePorts {
+		nodePorts[k] = firstPort + k
 	}
 	c, err := harness.Open(harness.Config{
-		Binary: binary, Dir: dir, Nodes: 3, Ports: ports, Args: args, SQS: true, Kafka: true,
+		Binary: binary, Dir: dir, Nodes: 3, Ports: nodePorts, Args: args, SQS: true, Kafka: true,
 	})
 	if err != nil {
 		return nil, err

@@ -16,7 +16,12 @@ const (
 	portCount = 10000 // a port's guard is port + portCount
 
 	blockedByBrowsers = 10080 // Chromium answers with ERR_UNSAFE_PORT
+	defaultHTTP       = 15672 // A local cluster of up to nine nodes listens here and above.
 )
+
+// FirstUnused is the first port above those that Take uses. A test that needs fixed ports takes
+// them from here, because a guard could occupy a lower one.
+const FirstUnused = first + 2*portCount
 
 // Lease is a set of reserved ports.
 type Lease struct {
@@ -37,7 +42,7 @@ func Take(count int) (*Lease, error) {
 		if err != nil {
 			continue
 		}
-		if port == blockedByBrowsers || !free(port) {
+		if isExcluded(port) || !free(port) {
 			guard.Close()
 			continue
 		}
@@ -53,6 +58,10 @@ func (l *Lease) Close() {
 		g.Close()
 	}
 	l.guards = nil
+}
+
+func isExcluded(port int) bool {
+	return port == blockedByBrowsers || port >= defaultHTTP && port < defaultHTTP+9
 }
 
 func free(port int) bool {

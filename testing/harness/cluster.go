@@ -334,10 +334,20 @@ func (c *Cluster) AwaitReady(ctx context.Context, nodes ...*Node) error {
 			return n.Ready(ctx)
 		})
 		if err != nil {
-			return fmt.Errorf("%s did not become ready: %w", n.Name, err)
+			return fmt.Errorf("%s did not become ready: %w%s", n.Name, err, c.describeNodes())
 		}
 	}
 	return nil
+}
+
+// describeNodes returns the state of every node and the end of its log. A node often fails to
+// become ready because of another one.
+func (c *Cluster) describeNodes() string {
+	var text strings.Builder
+	for _, n := range c.Nodes {
+		fmt.Fprintf(&text, "\nthe log of %s (running: %t) ends:\n%s", n.Name, n.Running(), n.LogTail(10))
+	}
+	return text.String()
 }
 
 // AwaitLeader waits until the leader is a running node that is not in exclude, and returns it.

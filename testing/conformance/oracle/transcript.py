@@ -96,10 +96,23 @@ class Lasting:
             if quiet and asynchronous:
                 return None
             got = self.settled() if asynchronous else self.reply()
+            if isinstance(method, spec.Queue.Declare) and not quiet:
+                got = self.with_stable_count(method, got)
         except Closed as e:
             got = str(e)
         if not quiet:
             self.script.line(operation, got)
+        return got
+
+    def with_stable_count(self, declare: spec.Queue.Declare, got: str) -> str:
+        """Repeats a declare on RabbitMQ until two replies agree. A RabbitMQ queue reports its
+        length before it handles earlier publishes and acks. TriageMQ's first reply must be right."""
+        is_rabbitmq = self.conn.start.server_properties["product"] == "RabbitMQ"
+        is_repeatable = declare.queue or declare.passive
+        previous = None
+        while is_rabbitmq and is_repeatable and got.startswith("queue.declareok") and got != previous:
+            self.ch.send(declare)
+            previous, got = got, self.reply()
         return got
 
     def reply(self):

@@ -37,7 +37,12 @@ var prepare = map[string]func(t *testing.T, dir string){
 			write(t, filepath.Join(dir, name), picture(t))
 		}
 	},
-	"celery": func(t *testing.T, _ string) { servers.Need(t, "celery") },
+	"celery": func(t *testing.T, dir string) {
+		servers.Need(t, "celery")
+		if err := servers.DeferCelerySignals(filepath.Join(dir, "shop.py")); err != nil {
+			t.Fatal(err)
+		}
+	},
 	"php": func(t *testing.T, dir string) {
 		servers.Need(t, "php", "/usr/share/php/PhpAmqpLib/autoload.php")
 		write(t, filepath.Join(dir, "vendor/autoload.php"), "<?php require 'PhpAmqpLib/autoload.php';")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/triagemq/triagemq/testing/servers"
 	"github.com/triagemq/triagemq/testing/terminal"
 )
 
@@ -48,6 +49,9 @@ func followMoving(ctx context.Context, w *World, rabbitMQ string) ([]Outcome, er
 		return nil, err
 	}
 	if err := copyOver(w.Dir, filepath.Join(examples, "celery")); err != nil {
+		return nil, err
+	}
+	if err := servers.DeferCelerySignals(filepath.Join(w.Dir, "shop.py")); err != nil {
 		return nil, err
 	}
 	env := append(os.Environ(), w.Env()...)

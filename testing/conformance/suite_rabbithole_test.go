@@ -6,13 +6,17 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // rabbit-hole is the management API client on which the Terraform provider is built.
@@ -20,6 +24,10 @@ const (
 	rabbitHoleModule  = "github.com/michaelklishin/rabbit-hole/v3"
 	rabbitHoleVersion = "v3.2.0"
 )
+
+// needsAllNodes matches the tests that expect every node to be running. No leader is made to fail
+// while they run.
+const needsAllNodes = "node-is-quorum-critical|GET /nodes"
 
 func suiteRabbitHole() Suite {
 	return Suite{
@@ -44,8 +52,39 @@ func runRabbitHole(ctx context.Context, w *World) ([]Outcome, error) {
 	if err := prepareRabbitHole(ctx); err != nil {
 		return nil, err
 	}
+	all, err := runRabbitHoleSpecs(ctx, w, "-ginkgo.skip="+needsAllNodes)
+	if err != nil {
+		return nil, err
+	}
+	w.leaderLoss.Lock()
+	defer w.leaderLoss.Unlock()
+	if err := awaitRedundancy(ctx, w); err != nil {
+		return nil, err
+	}
+	rest, err := runRabbitHoleSpecs(ctx, w, "-ginkgo.focus="+needsAllNodes)
+	// Each run reports the tests of the other one as skipped.
+	return slices.DeleteFunc(append(all, rest...), func(o Outcome) bool { return o.Status == Skipped }), err
+}
+
+// awaitRedundancy waits until every node reports that the cluster can lose it.
+func awaitRedundancy(ctx context.Context, w *World) error {
+	if w.Cluster == nil {
+		return nil
+	}
+	return harness.Poll(ctx, func() (err error) {
+		for _, n := range w.Cluster.Nodes {
+			critical := n.Send(ctx, http.MethodGet, "/api/health/checks/node-is-quorum-critical", nil)
+			err = errors.Join(err, critical)
+		}
+		return err
+	})
+}
+
+// runRabbitHoleSpecs runs the tests that a flag of Ginkgo selects.
+func runRabbitHoleSpecs(ctx context.Context, w *World, filter string) ([]Outcome, error) {
 	report := filepath.Join(w.Dir, "rabbit-hole.json")
-	cmd := w.Command(ctx, filepath.Join(w.Cache.Dir, "rabbit-hole"), "./rabbithole.test", "-test.timeout=5m", "-ginkgo.no-color", "-ginkgo.json-report="+report)
+	defer os.Remove(report)
+	cmd := w.Command(ctx, filepath.Join(w.Cache.Dir, "rabbit-hole"), "./rabbithole.test", "-test.timeout=5m", "-ginkgo.no-color", "-ginkgo.json-report="+report, filter)
 	cmd.Env = append(cmd.Env, "GOMEGA_DEFAULT_EVENTUALLY_TIMEOUT=5s")
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out

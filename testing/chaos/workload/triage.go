@@ -42,7 +42,7 @@ type triageWorkload struct {
 	nextNode          int // selects the node for the next attempt
 	lastID            uint64
 	moves             int
-	retryMillis       int              // the back-off of the ordered queues
+	retryMillis       int              // the retry delay of the ordered queues
 	listed            []history.Value  // the last listing
 	remaining         map[string]int64 // messages by queue, in the last listing
 	err               error            // why the work ended early

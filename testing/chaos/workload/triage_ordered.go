@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -34,7 +35,7 @@ const (
 	orderedRetryMillis = 1500
 	// blockAttemptsMax limits how often jobs fail before one detour.
 	blockAttemptsMax = 3
-	// retryGrowth multiplies the retry delay from one of those attempts to the next.
+	// retryGrowth is the factor by which blockKeys lengthens the retry delay after each attempt.
 	retryGrowth = 3
 
 	// revisionHeader holds the number of edits of a job, in decimal.
@@ -147,9 +148,9 @@ func (w *triageWorkload) finishOrderedRound(ctx context.Context, first bool) err
 	))
 }
 
-// blockKeys makes the first jobs of some keys wait for a retry. If a fault or a busy machine delays
-// the listing until that wait is over, it tries again with a longer wait. It does not pause
-// afterward.
+// blockKeys makes the first jobs of some keys wait for a retry. On a busy machine, the retries can
+// become due before the jobs are listed. blockKeys then tries again with a longer delay. Unlike
+// operateAll, it does not pause afterward.
 func (w *triageWorkload) blockKeys(ctx context.Context, queue string) error {
 	delayMillis := orderedRetryMillis
 	for range blockAttemptsMax {
@@ -165,8 +166,8 @@ func (w *triageWorkload) blockKeys(ctx context.Context, queue string) error {
 	return nil // The checker reports a run in which this never succeeds.
 }
 
-// setRetryDelay overrides the back-off of both ordered queues. A refusal is not an error, because
-// the workload also runs for users who may not set overrides.
+// setRetryDelay overrides the retry delay of both ordered queues. It does nothing if the user lacks
+// the permission, or if the cluster is too old to have overrides.
 func (w *triageWorkload) setRetryDelay(ctx context.Context, millis int) error {
 	if millis == w.retryMillis {
 		return nil
@@ -177,9 +178,10 @@ func (w *triageWorkload) setRetryDelay(ctx context.Context, millis int) error {
 		override := func(queue string) error {
 			return c.send(ctx, http.MethodPost, c.queuePath(queue)+"/overrides", body, nil)
 		}
-		return c.linearizable(func() error { return errors.Join(override(w.work), override(w.parked)) })
+		return c.linearizable(func() error { return cmp.Or(override(w.work), override(w.parked)) })
 	})
-	if errors.As(err, new(*refusal)) {
+	var refused *refusal
+	if errors.As(err, &refused) && refused.status != http.StatusBadRequest {
 		return nil
 	}
 	return err

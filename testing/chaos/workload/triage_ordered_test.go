@@ -7,18 +7,20 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
 
 func TestBlockKeysOutlastsASlowListing(t *testing.T) {
 	t.Parallel()
-	w := filledOrderedTriage(t, func(r *http.Request) {
+	w, ctx := filledOrderedTriage(t, func(r *http.Request) {
 		if r.URL.Query().Get("state") == "unacked" { // This request follows the nacks.
 			rest(r.Context(), (orderedRetryMillis+300)*time.Millisecond)
 		}
 	})
-	if err := w.blockKeys(t.Context(), w.work); err != nil {
+	if err := w.blockKeys(ctx, w.work); err != nil {
 		t.Fatal(err)
 	}
 	if !slices.ContainsFunc(w.listed, isRetrying) {
@@ -26,16 +28,25 @@ func TestBlockKeysOutlastsASlowListing(t *testing.T) {
 	}
 }
 
-func TestOrderedTriageNeedsNoRightToOverride(t *testing.T) {
-	w := filledOrderedTriage(t, func(r *http.Request) { r.Header.Del("Authorization") })
-	if err := w.setRetryDelay(t.Context(), 2*orderedRetryMillis); err != nil {
-		t.Errorf("setRetryDelay() = %v, want the refusal to be ignored", err)
+func TestSetRetryDelayReportsOnlyInvalidRequests(t *testing.T) {
+	var isAnonymous atomic.Bool
+	w, ctx := filledOrderedTriage(t, func(r *http.Request) {
+		if isAnonymous.Load() {
+			r.Header.Del("Authorization")
+		}
+	})
+	if err := w.setRetryDelay(ctx, -1); err == nil || !strings.Contains(err.Error(), "retry delay") {
+		t.Errorf("setRetryDelay(-1) = %v, want an error about the retry delay", err)
+	}
+	isAnonymous.Store(true)
+	if err := w.setRetryDelay(ctx, -2); err != nil {
+		t.Errorf("without a login, setRetryDelay() = %v, want nil", err)
 	}
 }
 
-// filledOrderedTriage returns a workload that has published its first batch. It calls intercept
-// before each request to the management API.
-func filledOrderedTriage(t *testing.T, intercept func(*http.Request)) *triageWorkload {
+// filledOrderedTriage returns a workload that has published its first batch, and a context for the
+// test. A proxy passes each management API request to intercept before forwarding it.
+func filledOrderedTriage(t *testing.T, intercept func(*http.Request)) (*triageWorkload, context.Context) {
 	t.Helper()
 	w := newFixture(t, newOrderedTriage).workload.(*triageWorkload)
 	api := &url.URL{Scheme: "http", Host: w.Nodes[0].HTTP}
@@ -52,12 +63,12 @@ func filledOrderedTriage(t *testing.T, intercept func(*http.Request)) *triageWor
 	w.process, w.observer = w.Recorder.Process(w.Name, ""), w.Recorder.Process(w.Name, "")
 
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	defer cancel()
+	t.Cleanup(cancel)
 	if err := w.Prepare(ctx); err != nil {
 		t.Fatal(err)
 	}
 	if err := w.publishBatch(ctx, true); err != nil {
 		t.Fatal(err)
 	}
-	return w
+	return w, ctx
 }

@@ -124,7 +124,12 @@ func (cfg *LoadConfig) declare(n *Node) error {
 
 // Declare declares a durable queue through a node.
 func Declare(n *Node, queue string, args amqp.Table) error {
-	return OnChannel(n, func(ch *amqp.Channel) error {
+	return DeclareContext(context.Background(), n, queue, args)
+}
+
+// DeclareContext is like Declare, but stops waiting for the reply when ctx ends.
+func DeclareContext(ctx context.Context, n *Node, queue string, args amqp.Table) error {
+	return OnChannelContext(ctx, n, func(ch *amqp.Channel) error {
 		_, err := ch.QueueDeclare(queue, true, false, false, false, args)
 		return err
 	})
@@ -135,7 +140,7 @@ func DeleteQueue(n *Node, queue string) error {
 	return DeleteQueueContext(context.Background(), n, queue)
 }
 
-// DeleteQueueContext is like DeleteQueue, but fails when ctx ends.
+// DeleteQueueContext is like DeleteQueue, but stops waiting for the reply when ctx ends.
 func DeleteQueueContext(ctx context.Context, n *Node, queue string) error {
 	return OnChannelContext(ctx, n, func(ch *amqp.Channel) error {
 		_, err := ch.QueueDelete(queue, false, false, false)

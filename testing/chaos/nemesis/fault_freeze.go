@@ -70,8 +70,11 @@ func (k fileKind) freeze(ctx context.Context, a *Arena, n *harness.Node) (healFu
 	}
 	other, d := others[0], a.Disks[n.Name]
 	var user sync.WaitGroup
+	using, stopUsing := context.WithCancel(ctx)
 	heal := func(ctx context.Context) error {
 		defer clients.recordAndClose(a.recorder)
+		defer stopUsing()
+		context.AfterFunc(ctx, stopUsing)
 		err := d.Resume()
 		awaitExit(ctx, n, exitTimeout)
 		user.Wait()
@@ -86,7 +89,7 @@ func (k fileKind) freeze(ctx context.Context, a *Arena, n *harness.Node) (healFu
 	if err != nil {
 		return heal, err
 	}
-	user.Go(func() { _ = k.use(ctx, n, other) }) // It fails if the node exits.
+	user.Go(func() { _ = k.use(using, n, other) }) // It fails if the node exits.
 	return heal, a.recordResponse(ctx, files, n, other)
 }
 
@@ -162,7 +165,7 @@ func appendToStream(ctx context.Context, _, other *harness.Node) error {
 
 func takeSnapshot(ctx context.Context, target, other *harness.Node) error {
 	// The declaration makes the last snapshot out of date, also in an idle cluster.
-	return errors.Join(harness.Declare(other, freezeObject, nil), target.TakeSnapshot(ctx))
+	return errors.Join(harness.DeclareContext(ctx, other, freezeObject, nil), target.TakeSnapshot(ctx))
 }
 
 func offloadBacklog(ctx context.Context, target, other *harness.Node) error {
@@ -170,8 +173,8 @@ func offloadBacklog(ctx context.Context, target, other *harness.Node) error {
 }
 
 // getFromBacklog gets all messages, because the newest ones may still be in memory.
-func getFromBacklog(_ context.Context, target, _ *harness.Node) error {
-	return harness.OnChannel(target, func(ch *amqp.Channel) error {
+func getFromBacklog(ctx context.Context, target, _ *harness.Node) error {
+	return harness.OnChannelContext(ctx, target, func(ch *amqp.Channel) error {
 		for {
 			if _, found, err := ch.Get(freezeObject, true); !found {
 				return err
@@ -181,10 +184,10 @@ func getFromBacklog(_ context.Context, target, _ *harness.Node) error {
 }
 
 func fillFreezeObject(ctx context.Context, n *harness.Node, args amqp.Table) error {
-	if err := harness.Declare(n, freezeObject, args); err != nil {
+	if err := harness.DeclareContext(ctx, n, freezeObject, args); err != nil {
 		return err
 	}
-	return harness.OnChannel(n, func(ch *amqp.Channel) error {
+	return harness.OnChannelContext(ctx, n, func(ch *amqp.Channel) error {
 		if err := ch.Confirm(false); err != nil {
 			return err
 		}

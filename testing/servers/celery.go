@@ -8,12 +8,11 @@ import threading
 threading.Thread(target=threading.Event().wait, daemon=True).start()
 `
 
-// DeferCelerySignals changes a copy of a Celery application so that Debian's Celery 5.2 handles
-// Ctrl-C in its event loop, as Celery 5.6 does.
+// DeferCelerySignals makes Debian's Celery 5.2 handle Ctrl-C in its event loop, as Celery 5.6 does.
+// It appends idleThread to appFile, so the caller must pass a copy of the application.
 //
-// Celery 5.2 does that only if the process has a second thread. Otherwise it raises an exception
-// from the signal handler. If the worker has read half of an AMQP frame at that moment, it never
-// exits.
+// In a process with only one thread, Celery 5.2 raises an exception from the signal handler. If the
+// worker has read half of an AMQP frame at that moment, it never exits.
 func DeferCelerySignals(appFile string) error {
 	source, err := os.ReadFile(appFile)
 	if err != nil {

@@ -1,6 +1,7 @@
 """The Celery application under test. Each run of a task appends a line to a file in DIR, so that
 a test can see which tasks ran, where and how often."""
 import os
+import threading
 import time
 
 from celery import Celery
@@ -10,6 +11,9 @@ from kombu.common import Broadcast
 
 DIR = os.environ["DIR"]
 GATE_SECONDS = 30  # how long a task waits for its gate
+
+# Without a second thread, Celery 5.2 can hang after SIGTERM (see servers.DeferCelerySignals).
+threading.Thread(target=threading.Event().wait, daemon=True).start()
 
 app = Celery("conformance", backend="rpc://", broker=os.environ["BROKER"])
 topic = Exchange("jobs", "topic")

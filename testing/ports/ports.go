@@ -16,11 +16,12 @@ const (
 	portCount = 10000 // a port's guard is port + portCount
 
 	blockedByBrowsers = 10080 // Chromium answers with ERR_UNSAFE_PORT
-	defaultHTTP       = 15672 // A local cluster of up to nine nodes listens here and above.
+	defaultHTTP       = 15672 // "triagemq dev" serves HTTP on one port per node, from this one.
+	devNodesMax       = 18
 )
 
-// FirstUnused is the first port above those that Take uses. A test that needs fixed ports takes
-// them from here, because a guard could occupy a lower one.
+// FirstUnused is the first port above those that Take uses. The fixed ports of a test must not be
+// lower, because Take could use them for a lease or its guard.
 const FirstUnused = first + 2*portCount
 
 // Lease is a set of reserved ports.
@@ -61,7 +62,7 @@ func (l *Lease) Close() {
 }
 
 func isExcluded(port int) bool {
-	return port == blockedByBrowsers || port >= defaultHTTP && port < defaultHTTP+9
+	return port == blockedByBrowsers || port >= defaultHTTP && port < defaultHTTP+devNodesMax
 }
 
 func free(port int) bool {

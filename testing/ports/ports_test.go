@@ -29,7 +29,7 @@ func TestTake(t *testing.T) {
 }
 
 func TestExcludedPorts(t *testing.T) {
-	for port, want := range map[int]bool{10080: true, 15671: false, 15672: true, 15680: true, 15681: false} {
+	for port, want := range map[int]bool{10080: true, 15671: false, 15672: true, 15689: true, 15690: false} {
 		if got := isExcluded(port); got != want {
 			t.Errorf("isExcluded(%d) = %v, want %v", port, got, want)
 		}

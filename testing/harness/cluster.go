@@ -329,12 +329,12 @@ func (c *Cluster) AwaitReady(ctx context.Context, nodes ...*Node) error {
 	for _, n := range nodes {
 		err := Poll(ctx, func() error {
 			if !n.Running() {
-				return permanentError{fmt.Errorf("%s is not running; its log ends:\n%s", n.Name, n.LogTail(20))}
+				return permanentError{fmt.Errorf("%s is not running", n.Name)}
 			}
 			return n.Ready(ctx)
 		})
 		if err != nil {
-			return fmt.Errorf("%s did not become ready: %w%s", n.Name, err, c.describeNodes())
+			return fmt.Errorf("%s did not become ready: %w%s", n.Name, err, describeNodes(append(c.Others(n), n)))
 		}
 	}
 	return nil
@@ -342,10 +342,10 @@ func (c *Cluster) AwaitReady(ctx context.Context, nodes ...*Node) error {
 
 // describeNodes returns the state of every node and the end of its log. A node often fails to
 // become ready because of another one.
-func (c *Cluster) describeNodes() string {
+func describeNodes(nodes []*Node) string {
 	var text strings.Builder
-	for _, n := range c.Nodes {
-		fmt.Fprintf(&text, "\nthe log of %s (running: %t) ends:\n%s", n.Name, n.Running(), n.LogTail(10))
+	for _, n := range nodes {
+		fmt.Fprintf(&text, "\nthe log of %s (running: %t) ends:\n%s", n.Name, n.Running(), n.LogTail(20))
 	}
 	return text.String()
 }

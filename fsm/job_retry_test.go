@@ -126,7 +126,7 @@ func TestRepeatedJobWithItsOwnPeriodIsNoRetry(t *testing.T) {
 	d.wantQueue("q", "draft waits")
 }
 
-// A delivery has no x-job-debounce-for, so neither has the copy that a framework makes of it.
+// The broker removes x-job-debounce-for before delivery, so a framework's retry lacks that header.
 func TestCopyOfAJobWithItsOwnPeriodReplacesNoJob(t *testing.T) {
 	d := newNewestBatchDriver(t)
 	d.apply(seriesJob("draft", content.HeaderDebounceFor, int32(1000)))

@@ -105,8 +105,9 @@ class Lasting:
         return got
 
     def with_stable_count(self, declare: spec.Queue.Declare, got: str) -> str:
-        """Repeats a declare on RabbitMQ until two replies agree. A RabbitMQ queue reports its
-        length before it handles earlier publishes and acks. TriageMQ's first reply must be right."""
+        """Repeats a declare on RabbitMQ until two replies agree. RabbitMQ may report a queue's
+        length before it has handled earlier publishes and acks. TriageMQ is asked only once,
+        because its first reply must be correct."""
         is_rabbitmq = self.conn.start.server_properties["product"] == "RabbitMQ"
         is_repeatable = declare.queue or declare.passive
         previous = None

@@ -38,10 +38,12 @@ const (
 )
 
 // largeProposalBytes separates the batches of busy clients from those of light ones. After an entry
-// with a large proposal has taken longer than queueingMax, the small ones that have waited for it
-// get an entry of their own. They would otherwise share the next large entry, and wait twice as
-// long or more. The two kinds of entries alternate, so neither kind of client starves. After a
-// faster commit, the time that they would save does not justify an extra entry.
+// with a large proposal, the small ones that have waited for it get an entry of their own. They
+// would otherwise share the next large entry, and wait twice as long or more. The two kinds of
+// entries alternate, so neither kind of client starves.
+//
+// While consumers are busy, the lower share already keeps entries small, so an extra entry saves
+// little time. The rule then applies only after a commit that took longer than queueingMax.
 const largeProposalBytes = 32 << 10
 
 // entryBatching decides how long the proposer waits for more proposals, and how large an entry may
@@ -59,6 +61,7 @@ type entryStats struct {
 	publishes, awaitedAcks int  // see replicated.Machine.CountWork
 	hasLargeProposal       bool // see largeProposalBytes
 	hasLargeCommand        bool // see largeCommandBytes
+	consumersAreBusy       bool // before this entry; see shareControl.consumersAreBusy
 
 	waited      time.Duration // how long its first proposal was queued
 	took        time.Duration
@@ -76,7 +79,7 @@ func (s entryStats) isWorthWaiting() bool {
 }
 
 func (b *entryBatching) recordEntry(now time.Time, stats entryStats) {
-	b.smallGoFirst = stats.hasLargeProposal && stats.took > queueingMax
+	b.smallGoFirst = stats.hasLargeProposal && (!stats.consumersAreBusy || stats.took > queueingMax)
 	b.expectedBytes, b.expectedUntil = 0, now.Add(batchingWindow)
 	if stats.isWorthWaiting() {
 		// 7/8, because sizes vary.

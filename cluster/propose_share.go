@@ -83,8 +83,11 @@ func (c *shareControl) recordEntry(now time.Time, stats entryStats) {
 	c.bytes = max(shareMin, min(c.bytes*factor, ceiling))
 }
 
+// consumersAreBusy reports whether recent entries had more than one awaited ack per four publishes.
+func (c *shareControl) consumersAreBusy() bool { return c.awaitedAcks > c.publishes/4 }
+
 func (c *shareControl) queueingAllowed() time.Duration {
-	if c.awaitedAcks > c.publishes/4 {
+	if c.consumersAreBusy() {
 		return queueingMaxForAcks
 	}
 	return queueingMax

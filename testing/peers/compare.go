@@ -6,7 +6,9 @@ import (
 	"flag"
 	"fmt"
 	"math"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -128,7 +130,16 @@ func (p comparePlan) runRound(ctx context.Context, s scenario, round int) (byBui
 	if s.isFullLoad {
 		duration *= 3 // A full load needs time to build up its queues.
 	}
-	err = withClusters(ctx, p.builds, s, nil, func(clusters []triageMQNodes) error {
+	dir, err := os.MkdirTemp("", "triagemq-builds-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	builds, err := copyBuilds(p.builds, dir)
+	if err != nil {
+		return nil, err
+	}
+	err = withClusters(ctx, builds, s, nil, func(clusters []triageMQNodes) error {
 		syscall.Sync() // Earlier writes must not reach the disk during the measurement.
 		byBuild, err = p.takeTurns(s, round, func(build, node int) (figures, error) {
 			return s.run(ctx, turn{clusters[build], node, duration / 3, duration})
@@ -140,6 +151,28 @@ func (p comparePlan) runRound(ctx context.Context, s scenario, round int) (byBui
 		progress("%s, round %d, %s: %s", s.id, round+1, p.builds[build].label, shown.summary(f))
 	}
 	return byBuild, err
+}
+
+// copyBuilds copies each build's program into dir, and returns builds that run the copies. Two
+// files with the same bytes can differ in speed by several percent. If all rounds used the same
+// files, that would look like a significant difference between the builds.
+func copyBuilds(builds []triageMQ, dir string) (copies []triageMQ, err error) {
+	for k, build := range builds {
+		path, err := exec.LookPath(build.binary)
+		if err != nil {
+			return nil, err
+		}
+		program, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		build.binary = filepath.Join(dir, fmt.Sprintf("triagemq-%d", k))
+		if err := os.WriteFile(build.binary, program, 0o700); err != nil {
+			return nil, err
+		}
+		copies = append(copies, build)
+	}
+	return copies, nil
 }
 
 // withClusters is like withCluster, for several builds at once. Callers pass nil for started, which

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -197,6 +200,28 @@ func TestMissingProgramIsReportedBeforeTheFirstScenario(t *testing.T) {
 		err := runCompare(t.Context(), []string{"-variant", "a=/bin/sh", "-variant", "b=" + binary, "-scenarios", "sync,slow-sync4"})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("with %s, the error is %v, want %q", binary, err, want)
+		}
+	}
+}
+
+func TestBuildsWithTheSameFileNameGetTheirOwnCopies(t *testing.T) {
+	builds := []triageMQ{{label: "base"}, {label: "checkout"}}
+	for k := range builds {
+		builds[k].binary = filepath.Join(t.TempDir(), "triagemq")
+		if err := os.WriteFile(builds[k].binary, []byte("#!/bin/sh\nprintf "+builds[k].label), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	copies, err := copyBuilds(builds, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for k, build := range builds {
+		if err := os.Remove(build.binary); err != nil {
+			t.Fatal(err)
+		}
+		if out, err := exec.Command(copies[k].binary).Output(); err != nil || string(out) != build.label {
+			t.Errorf("the copy of %s printed %q and returned %v", build.label, out, err)
 		}
 	}
 }

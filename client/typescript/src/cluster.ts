@@ -2,10 +2,11 @@ import { Connection } from './connection.js'
 import { messageOf, Refused, TriageMQError } from './errors.js'
 import { handshake, openSocket, saslOf } from './handshake.js'
 import type { Logger } from './logger.js'
-import { type ConnectionOptions, type Endpoint, endpointsOf } from './settings.js'
+import { type ConnectionOptions, endpointsOf } from './settings.js'
 import type { Superseded } from './superseded.js'
 import { afterAwake } from './timer.js'
 import { readToken, renewToken } from './token.js'
+import type { Endpoint } from './urls.js'
 
 /** The time after which a search dials a further node, although the last one may still answer. */
 const STAGGER = 250

@@ -6,7 +6,9 @@ import type { ChannelModel as Model } from 'amqplib'
 import { ChannelModel } from 'amqplib/lib/channel_model.js'
 import { Connection as Protocol } from 'amqplib/lib/connection.js'
 import { Refused } from './errors.js'
-import type { Endpoint, TlsOptions } from './settings.js'
+import type { TlsOptions } from './settings.js'
+import { tlsOptionsOf } from './tls.js'
+import type { Endpoint } from './urls.js'
 
 const HEARTBEAT_SECONDS = 5
 const SILENT_SECONDS_MAX = 10
@@ -28,10 +30,10 @@ const clientProperties = {
 }
 
 /** Opens a socket that does not keep the process alive. */
-export function openSocket({ host, port, secure }: Endpoint, options?: TlsOptions): net.Socket {
-  const servername = options?.servername ?? (net.isIP(host) ? undefined : host)
+export function openSocket(endpoint: Endpoint, options?: TlsOptions): net.Socket {
+  const { host, port, secure } = endpoint
   const socket = secure
-    ? tls.connect({ ...(options as tls.ConnectionOptions), host, port, servername })
+    ? tls.connect({ ...tlsOptionsOf(endpoint, options), host, port })
     : net.connect({ host, port })
   coalesceWrites(socket)
   return socket.setNoDelay(true).unref()
@@ -51,8 +53,10 @@ function coalesceWrites(socket: net.Socket): void {
 }
 
 /** Returns the SASL mechanism and response for a login. */
-export function saslOf({ login }: Endpoint, token?: string, options?: TlsOptions) {
-  if (!token && !login && options?.cert) return { mechanism: 'EXTERNAL', response: Buffer.alloc(0) }
+export function saslOf({ login, parameters }: Endpoint, token?: string, options?: TlsOptions) {
+  const hasOnlyCertificate = !token && !login && options?.cert
+  const mechanism = parameters.auth_mechanism ?? (hasOnlyCertificate ? 'external' : 'plain')
+  if (mechanism === 'external') return { mechanism: 'EXTERNAL', response: Buffer.alloc(0) }
   const user = login?.user ?? (token ? '' : 'guest')
   const password = token ?? login?.password ?? 'guest'
   return { mechanism: 'PLAIN', response: Buffer.from(`\0${user}\0${password}`) }

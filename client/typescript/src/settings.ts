@@ -1,5 +1,6 @@
 import { isPlainObject } from './json.js'
 import { checkOptions, ofType, type Rule, type Rules } from './options.js'
+import { type Endpoint, parseUrls } from './urls.js'
 
 type Pem = string | Uint8Array
 
@@ -21,15 +22,6 @@ export interface ConnectionOptions {
   /** A file with the token. A worker can reread it even while a handler blocks the event loop. */
   tokenFile?: string
   tls?: TlsOptions
-}
-
-/** A node's address, and the login for it. */
-export interface Endpoint {
-  host: string
-  port: number
-  secure: boolean
-  vhost: string
-  login: { user: string; password: string } | undefined
 }
 
 const isText = (value: unknown) => typeof value === 'string' && value !== ''
@@ -66,45 +58,40 @@ export function checkConnectionOptions(options: ConnectionOptions): void {
   if (options.url) endpointsOf(options)
 }
 
-/** Parses the URLs. Its errors never quote a URL, which may contain a password. */
+/** Each of these parameters of a URL sets the same thing as an option in `tls`. */
+const tlsOptionOfParameter = [
+  ['cacertfile', 'ca'],
+  ['certfile', 'cert'],
+  ['keyfile', 'key'],
+  ['server_name_indication', 'servername'],
+] as const
+
+/** Parses the URLs, and checks that they agree with the other options. */
 export function endpointsOf(options: ConnectionOptions): Endpoint[] {
-  const given = options.url ?? (process.env.TRIAGEMQ_AMQP || 'amqp://localhost')
-  const urls = [given].flat().flatMap((list) => list.split(/,\s*(?=amqps?:\/\/)/))
-  const endpoints = urls.map((url, index) => parseUrl(url.trim(), `Broker URL ${index + 1}`))
-  if (new Set(endpoints.map(({ vhost, secure }) => `${secure} ${vhost}`)).size > 1) {
-    throw new TypeError('All broker URLs must have the same scheme and virtual host.')
-  }
-  if (options.tls && !endpoints[0]?.secure) {
-    throw new TypeError('The option tls needs URLs that start with amqps://.')
-  }
-  if ((options.token || options.tokenFile) && endpoints.some(({ login }) => login?.password)) {
-    throw new TypeError('A token cannot be combined with a password in a broker URL.')
-  }
+  const endpoints = parseUrls(options.url ?? (process.env.TRIAGEMQ_AMQP || 'amqp://localhost'))
+  for (const endpoint of endpoints) checkEndpoint(endpoint, options)
   return endpoints
 }
 
-function parseUrl(text: string, subject: string): Endpoint {
-  const invalid = new TypeError(
-    `${subject} must have the form amqp://USER:PASSWORD@HOST:PORT/VHOST or amqps://…, ` +
-      'without a query. Percent-encode any special characters in its parts.',
-  )
-  if (!/^amqps?:\/\/[^/?#]+(\/[^/?#@,]*)?$/.test(text) || !URL.canParse(text)) throw invalid
-  const url = new URL(text)
-  if (url.hostname.includes(',')) throw invalid
-  const decode = (part: string) => {
-    try {
-      return decodeURIComponent(part)
-    } catch {
-      throw invalid
+function checkEndpoint({ secure, login, parameters }: Endpoint, options: ConnectionOptions): void {
+  if (options.tls && !secure) {
+    throw new TypeError('The option tls needs URLs that start with amqps://.')
+  }
+  for (const [parameter, option] of tlsOptionOfParameter) {
+    if (parameters[parameter] && options.tls?.[option]) {
+      throw new TypeError(`The parameter ${parameter} cannot be combined with tls.${option}.`)
     }
   }
-  const secure = url.protocol === 'amqps:'
-  const login = { user: decode(url.username), password: decode(url.password) }
-  return {
-    host: url.hostname.replace(/^\[|\]$/g, ''),
-    port: Number(url.port || (secure ? 5671 : 5672)),
-    secure,
-    vhost: decode(url.pathname.slice(1)) || '/',
-    login: login.user || login.password ? login : undefined,
+  const hasToken = options.token || options.tokenFile
+  if (hasToken && login?.password) {
+    throw new TypeError('A token cannot be combined with a password in a broker URL.')
+  }
+  const isExternal = parameters.auth_mechanism === 'external'
+  if (hasToken && isExternal) {
+    throw new TypeError('A token cannot be combined with auth_mechanism=external.')
+  }
+  const hasCertificate = parameters.certfile || options.tls?.cert
+  if (!hasCertificate && (isExternal || parameters.keyfile)) {
+    throw new TypeError('The parameters keyfile and auth_mechanism=external need certfile.')
   }
 }

@@ -42,7 +42,7 @@ test('a misspelled or invalid option is an error', () => {
     [() => new App({ url: 'amqp://a', tls: {} }), /needs URLs that start with amqps/],
     [() => new App({ token: 'a', tokenFile: 'b' }), /cannot be combined/],
     [() => new App({ url: 'amqp://u:p@a', token: 'a' }), /cannot be combined with a password/],
-    [() => new App('amqp://a/one,amqp://b/two'), /same scheme and virtual host/],
+    [() => new App('amqp://a/one,amqp://b/two'), /different values for the virtual host/],
     [() => new App().queue('q', { keyConcurency: 1 }), /"keyConcurency"/],
     [() => new App().queue('q', { rate: '10 per second' }), /must be a rate/],
     [() => new App().queue('q', { keys: false, keyOrdered: true }), /keys cannot be false/],
@@ -72,12 +72,36 @@ test('a misspelled or invalid option is an error', () => {
   for (const [call, message] of cases) assert.throws(call, message)
 })
 
+test('URLs must agree with each other and with the options', () => {
+  const external = 'amqps://a?auth_mechanism=external'
+  const cases = [
+    ['amqp://a,amqps://b', /different values for the scheme/],
+    ['amqp://u:p@a,amqp://v:p@b', /different values for the user/],
+    ['amqp://u:p@a,amqp://u:q@b', /different values for the password/],
+    ['amqps://a?certfile=x,amqps://b?certfile=y', /different values for the parameter certfile/],
+    ['amqps://a?certfile=x&certfile=y', /different values for the parameter certfile/],
+    ['amqps://a,amqps://b?cafile=x', /URL 2 has the unknown parameter "cafile".*cacertfile/],
+    ['amqps://a?cacertfile=', /no value for the parameter cacertfile/],
+    ['amqps://a?verify=false', /must be verify_peer or verify_none/],
+    ['amqp://a?cacertfile=x', /cacertfile needs URLs that start with amqps/],
+    ['amqps://a?keyfile=x', /need certfile/],
+    [external, /need certfile/],
+    [{ url: `${external}&certfile=x`, token: 't' }, /token cannot be combined with auth_mech/],
+    [{ url: 'amqps://a?cacertfile=x', tls: { ca: 'y' } }, /cannot be combined with tls\.ca/],
+  ]
+  for (const [options, message] of cases) {
+    assert.throws(() => new App(options), { name: 'TypeError', message })
+  }
+})
+
 test('neither an invalid URL nor an inspected app shows a password', () => {
   const urls = ['u:secret@a', 'amqp://u:secret#@a', 'amqp://u:1/secret@a', 'amqp://u:secret%@a']
-  for (const url of [...urls, 'amqp://u:secret@a?heartbeat=1', 'amqp://u:secret@a,b']) {
+  for (const url of [...urls, 'amqp://u:1?secret@a', 'amqp://u:secret@a,b']) {
     const isDiscreet = (error) => /must have the form/.test(error) && !/secret/.test(inspect(error))
     assert.throws(() => new App(url), isDiscreet, url)
   }
+  const hidesValue = (error) => /"password"/.test(error) && !/secret/.test(inspect(error))
+  assert.throws(() => new App('amqp://u:secret@a?password=secret'), hidesValue)
   for (const app of [new App('amqp://u:secret@a'), new App({ token: 'secret' })]) {
     const shown = inspect([app, app.ref(job, 'id'), app.worker()], { depth: 9 })
     assert.doesNotMatch(shown + JSON.stringify(app), /secret/)

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -77,21 +77,93 @@ async function runOneJob({ app, queue, work }) {
   assert.equal(await (await app.enqueue(job)).result(), 'done')
 }
 
+/** Runs a job, and checks the user of the worker's connection. */
+async function runOneJobAs(scene, user) {
+  await runOneJob(scene)
+  const consumer = await until(async () =>
+    (await api('GET', 'consumers')).find(({ queue }) => queue.name === scene.queue),
+  )
+  assert.equal(consumer.channel_details.user, user)
+}
+
+/** Starts a worker, and waits until it reports that it cannot connect for the given reason. */
+async function expectNoConnection({ app, log }, reason) {
+  const worker = app.handle(defineJob('job'), () => {}).worker()
+  void worker.run()
+  await until(() => log.some(({ error }) => reason.test(error)))
+  assert.equal(worker.health.state, 'starting')
+}
+
+const files = {
+  cacertfile: path('server.pem'),
+  certfile: path('client.pem'),
+  keyfile: path('client.key'),
+}
+const urlWith = (parameters) => `amqps://${secure}?${new URLSearchParams(parameters)}`
+
 describe('logins', { concurrency: true }, () => {
   test('TLS works with a password', (t) =>
     runOneJob(openScene(t, { url: `amqps://guest:guest@${secure}`, tls })))
 
-  test('a client certificate is a login', async (t) => {
-    await runOneJob(openScene(t, { url: `amqps://${secure}`, tls }))
-    await until(async () => (await api('GET', 'connections')).some(({ user }) => user === 'client'))
+  test('a client certificate is a login', (t) =>
+    runOneJobAs(openScene(t, { url: `amqps://${secure}`, tls }), 'client'))
+
+  test('a server with an unknown certificate is not used', (t) => {
+    const scene = openScene(t, { url: `amqps://${secure}`, tls: { ...tls, ca: tls.cert } })
+    return expectNoConnection(scene, /self.signed certificate/)
   })
 
-  test('a server with an unknown certificate is not used', async (t) => {
-    const { app, log } = openScene(t, { url: `amqps://${secure}`, tls: { ...tls, ca: tls.cert } })
-    const worker = app.handle(defineJob('job'), () => {}).worker()
-    void worker.run()
-    await until(() => log.some(({ error }) => /self.signed certificate/.test(error)))
-    assert.equal(worker.health.state, 'starting')
+  test('a URL names the files for TLS', (t) =>
+    runOneJobAs(openScene(t, { url: urlWith(files) }), 'guest'))
+
+  test('a URL selects the login with a certificate, whose file can also hold the key', (t) => {
+    writeFileSync(path('both.pem'), Buffer.concat([tls.cert, tls.key]))
+    const { cacertfile } = files
+    const url = urlWith({ cacertfile, certfile: path('both.pem'), auth_mechanism: 'EXTERNAL' })
+    return runOneJobAs(openScene(t, { url }), 'client')
+  })
+
+  test('a URL says how the server is verified', async (t) => {
+    const untrusted = { ...files, cacertfile: files.certfile }
+    const sceneWith = (parameters) => openScene(t, { url: urlWith(parameters) })
+    await expectNoConnection(sceneWith(untrusted), /self.signed certificate/)
+    await expectNoConnection(sceneWith({ ...untrusted, verify: 'verify_peer' }), /self.signed/)
+    const otherName = { ...files, server_name_indication: 'other' }
+    await expectNoConnection(sceneWith(otherName), /Host: other/)
+    await runOneJob(sceneWith({ ...untrusted, verify: 'verify_none' }))
+  })
+
+  test('a replaced file needs no restart', async (t) => {
+    writeFileSync(path('replaced.pem'), tls.cert)
+    const scene = openScene(t, { url: urlWith({ ...files, cacertfile: path('replaced.pem') }) })
+    await expectNoConnection(scene, /self.signed certificate/)
+    writeFileSync(path('replacement.pem'), tls.ca)
+    renameSync(path('replacement.pem'), path('replaced.pem'))
+    await until(() => [...scene.app.workers][0].health.state === 'running')
+  })
+
+  test('an unusable file stops an enqueue and a worker', async (t) => {
+    const cases = [
+      [{ cacertfile: path('missing.pem') }, /ENOENT.*missing\.pem/],
+      [{ cacertfile: path('config.toml') }, /cacertfile is not a PEM file/],
+      [{ keyfile: path('server.key') }, /key values mismatch/],
+    ]
+    for (const [parameters, message] of cases) {
+      const { app } = openScene(t, { url: urlWith({ ...files, ...parameters }) })
+      const job = defineJob('job')
+      await assert.rejects(app.enqueue(job), { name: 'NotSent', code: 'configuration', message })
+      const worker = app.handle(job, () => {}).worker()
+      await assert.rejects(worker.run(), { code: 'configuration', message })
+    }
+  })
+
+  test('the login, virtual host and parameters of one URL apply to all', async (t) => {
+    await api('PUT', 'vhosts/shop', {})
+    await api('PUT', 'permissions/shop/client', { configure: '.*', write: '.*', read: '.*' })
+    const unreachable = `amqps://client:unused@${http}/shop?${new URLSearchParams(files)}`
+    const scene = openScene(t, { url: `${unreachable},amqps://${secure}` })
+    await runOneJobAs(scene, 'client')
+    assert.ok(await api('GET', `queues/shop/${scene.queue}`))
   })
 
   test('a list of URLs works if one of them does', (t) =>

@@ -257,6 +257,11 @@ func TestQuestionsFindTheirPage(t *testing.T) {
 		"who deleted a job audit log":               "jobs/manage",
 		"self signed certificate error in worker":   "operations/tls",
 		"rename a task safely":                      "jobs/worker",
+		"connection string multiple nodes":          "clients/typescript",
+		"enqueue from a server action on Vercel":    "clients/typescript",
+		"autoscale workers on queue depth":          "operations/kubernetes",
+		"delete a user's personal data":             "operations/erasure",
+		"poison job crashes worker":                 "jobs/worker",
 	} {
 		var found []string
 		for _, r := range m.Search(question) {

@@ -63,7 +63,7 @@ func addConsumeFlags(fs *flag.FlagSet, c *pipe.Consumer) {
 		"take exactly this `number` of messages, not counting failures of --exec or --post; 0 means no limit")
 	fs.DurationVar(&c.Wait, "wait", 0, "exit when no message has arrived for this long; 0 means never. The exit code is 4 if fewer than --count arrived")
 	fs.UintVar(&c.Prefetch, "prefetch", 0, fmt.Sprintf("maximum `number` of unacked messages; 0 means %d, "+
-		"or %d with --exec, or --concurrency with --post", pipe.WritePrefetch, pipe.ExecPrefetch))
+		"or %d with --exec, or --concurrency (at least %[2]d) with --post", pipe.WritePrefetch, pipe.ExecPrefetch))
 	fs.StringVar(&c.Command, "exec", "", "shell `command` to run for each message")
 	positiveDurationFlag(fs, &c.Timeout, "timeout",
 		"`duration` after which a job counts as failed; by default 25m with --exec, and 1m with --post")

@@ -54,7 +54,8 @@ func Message() Command {
 				Help: "Ends the wait of retrying and scheduled messages, including those in a delayed exchange or a delay queue. " +
 					"A completion job that is waiting for its batch is skipped, unless you name it with --id or --message-id." + filtered},
 			{Name: "undo", Args: "NAME... [flags]", Summary: "undo a move, deletion, replay or edit", Run: undo,
-				Help: "Moves messages back to the tail of the queues that they were taken from, and restores their headers. " +
+				Help: "Moves messages back to the queues that they were taken from, and restores their headers. " +
+					"They go to the tail, or to their old positions in an ordered queue. " +
 					"NAME is the name that the original command printed, and \"triagemq message moves\" lists it too.\n\n" +
 					"An undo cannot reverse work that a consumer has done. It reports how many messages were returned, how many " +
 					"were already processed, how many have failed again, and why any others stay where they are."},

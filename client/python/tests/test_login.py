@@ -16,7 +16,7 @@ import pytest
 from core_support import PATIENCE, api, eventually, unused_port, working
 
 import triagemq.cluster
-from triagemq import App, InvalidJob, Refused, Worker
+from triagemq import App, ConfigurationError, InvalidJob, Refused, Worker
 
 
 def openssl(*args, data=None):
@@ -98,6 +98,20 @@ def round_trip(app, queue):
 def test_tls_from_the_url_with_a_certificate_as_login(secure, queue):
     files = f"cacertfile={secure.cert}&certfile={secure.cert}&keyfile={secure.key}"
     round_trip(App(f"amqps://nobody@{secure.amqps}?{files}&auth_mechanism=external"), queue)
+
+
+def test_an_unusable_file_is_reported_with_its_parameter(secure, tmp_path):
+    encrypted = tmp_path / "encrypted.key"
+    openssl("pkey", "-aes128", "-passout", "pass:secret", "-in", secure.key, "-out", encrypted)
+    for query, message in {
+        "cacertfile=": "cacertfile has no value",
+        "cacertfile=missing.pem": "cacertfile must name .* No such file",
+        f"cacertfile={secure.key}": "cacertfile must name a valid PEM file",
+        f"certfile={secure.cert}": "certfile and keyfile must name",
+        f"certfile={secure.cert}&keyfile={encrypted}": "unencrypted key",
+    }.items():
+        with pytest.raises(ConfigurationError, match=message):
+            App(f"amqps://{secure.amqps}?{query}")
 
 
 def test_tls_from_a_context(secure, queue):

@@ -1,6 +1,6 @@
 import { Connection } from './connection.js'
 import { messageOf, Refused, TriageMQError } from './errors.js'
-import { handshake, openSocket, saslOf } from './handshake.js'
+import { handshake, heartbeatOf, openSocket, saslOf } from './handshake.js'
 import type { Logger } from './logger.js'
 import { type ConnectionOptions, endpointsOf } from './settings.js'
 import type { Superseded } from './superseded.js'
@@ -34,7 +34,8 @@ export class Cluster {
     const search = new AbortController()
     const abort = () => search.abort()
     signal.addEventListener('abort', abort)
-    const cancelTimer = afterAwake(DIAL_TIMEOUT + STAGGER * this.#candidates().length, abort)
+    const timeout = Number(this.#given[0]?.parameters.connection_timeout ?? DIAL_TIMEOUT)
+    const cancelTimer = afterAwake(timeout + STAGGER * this.#candidates().length, abort)
     try {
       const aborted = new Promise<never>((_, reject) => {
         search.signal.onabort = () => reject(new Error('Reading the token has timed out.'))
@@ -98,7 +99,8 @@ export class Cluster {
     const abort = () => socket.destroy(new Error('The node does not answer.'))
     signal.addEventListener('abort', abort)
     try {
-      const login = { virtualHost: endpoint.vhost, ...saslOf(endpoint, token, this.options.tls) }
+      const sasl = saslOf(endpoint, token, this.options.tls)
+      const login = { virtualHost: endpoint.vhost, heartbeat: heartbeatOf(endpoint), ...sasl }
       const model = await handshake(socket, login, ({ supersedes }) => {
         if (Array.isArray(supersedes)) for (const id of supersedes) this.superseded.add(String(id))
       })

@@ -10,7 +10,8 @@ import type { TlsOptions } from './settings.js'
 import { tlsOptionsOf } from './tls.js'
 import type { Endpoint } from './urls.js'
 
-const HEARTBEAT_SECONDS = 5
+/** A URL can only shorten this, because a longer interval would make a working node seem silent. */
+const HEARTBEAT_SECONDS_MAX = 5
 const SILENT_SECONDS_MAX = 10
 const ACCESS_REFUSED = 403
 const NOT_ALLOWED = 530
@@ -62,10 +63,15 @@ export function saslOf({ login, parameters }: Endpoint, token?: string, options?
   return { mechanism: 'PLAIN', response: Buffer.from(`\0${user}\0${password}`) }
 }
 
+/** Returns the heartbeat interval in seconds. */
+export function heartbeatOf({ parameters }: Endpoint): number {
+  return Math.min(Number(parameters.heartbeat ?? HEARTBEAT_SECONDS_MAX), HEARTBEAT_SECONDS_MAX)
+}
+
 /** Logs in. `onServer` gets the server's properties even if the login fails. */
 export function handshake(
   socket: net.Socket,
-  login: { virtualHost: string; mechanism: string; response: Buffer },
+  login: { virtualHost: string; heartbeat: number; mechanism: string; response: Buffer },
   onServer: (properties: Record<string, unknown>) => void,
 ): Promise<Model> {
   return new Promise((resolve, reject) => {
@@ -79,11 +85,11 @@ export function handshake(
         const isRefusal = replyCode === ACCESS_REFUSED || replyCode === NOT_ALLOWED
         reject(isRefusal ? new Refused(replyText, { code: 'login' }) : new Error(replyText))
       })
-    const tuning = { channelMax: 0, frameMax: 131_072, heartbeat: HEARTBEAT_SECONDS }
+    const tuning = { channelMax: 0, frameMax: 131_072 }
     const unused = { locale: 'en_US', capabilities: '', insist: 0 }
     protocol.open({ ...login, ...tuning, ...unused, clientProperties }, (error) => {
       if (error) return reject(error)
-      keepAlive(socket, protocol)
+      keepAlive(socket, protocol, login.heartbeat)
       delayChannelReuse(protocol)
       resolve(new ChannelModel(protocol).on('error', () => {})) // The event "close" follows.
     })
@@ -104,7 +110,7 @@ function delayChannelReuse(protocol: Protocol): void {
 }
 
 /** Replaces amqplib's heartbeats, which keep the process alive and notice silence too late. */
-function keepAlive(socket: net.Socket, protocol: Protocol): void {
+function keepAlive(socket: net.Socket, protocol: Protocol, heartbeatSeconds: number): void {
   protocol.heartbeater?.clear()
   let bytesRead = socket.bytesRead
   let silentSeconds = 0
@@ -116,7 +122,7 @@ function keepAlive(socket: net.Socket, protocol: Protocol): void {
     bytesRead = socket.bytesRead
     if (silentSeconds >= SILENT_SECONDS_MAX) {
       socket.destroy(new Error(`The node has been silent for ${silentSeconds} seconds.`))
-    } else if (pausedSeconds > 2 * HEARTBEAT_SECONDS) {
+    } else if (pausedSeconds > 2 * heartbeatSeconds) {
       // The node has given up by now, but its reset may never arrive after a suspension.
       socket.destroy(new Error(`This process was paused for ${Math.round(pausedSeconds)} seconds.`))
     } else if (socket.writable && socket.writableLength === 0) {

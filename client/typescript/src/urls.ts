@@ -8,7 +8,7 @@ const TLS_PARAMETERS = [
   'server_name_indication',
   'verify',
 ] as const
-const PARAMETERS = ['auth_mechanism', ...TLS_PARAMETERS] as const
+const PARAMETERS = ['auth_mechanism', 'connection_timeout', 'heartbeat', ...TLS_PARAMETERS] as const
 
 /** The query parameters of a URL. They mean the same as in RabbitMQ's URLs. */
 export type UrlParameters = Partial<Record<(typeof PARAMETERS)[number], string>>
@@ -16,6 +16,11 @@ export type UrlParameters = Partial<Record<(typeof PARAMETERS)[number], string>>
 const choices: Record<string, string[] | undefined> = {
   auth_mechanism: ['plain', 'external'],
   verify: ['verify_peer', 'verify_none'],
+}
+
+const maximums: Record<string, number | undefined> = {
+  connection_timeout: 3_600_000,
+  heartbeat: 65_535,
 }
 
 /** A node's address, and the settings that all nodes share. */
@@ -37,7 +42,8 @@ interface ParsedUrl {
 
 /** Parses lists of URLs. The login, virtual host and parameters of any URL apply to all. */
 export function parseUrls(lists: string | readonly string[]): Endpoint[] {
-  const texts = [lists].flat().flatMap((list) => list.split(/,\s*(?=amqps?:\/\/)/))
+  const split = (list: string) => list.replace(/[\s,]+$/, '').split(/,\s*(?=amqps?:\/\/)/)
+  const texts = [lists].flat().flatMap(split)
   const urls = texts.map((text, index) => parseUrl(text.trim(), `Broker URL ${index + 1}`))
   const shared = new Map<string, string>()
   for (const [name, value] of urls.flatMap(({ parts }) => parts)) {
@@ -97,6 +103,10 @@ function parseParameter(name: string, value: string, subject: string): string {
     throw new TypeError(`${subject} has the unknown parameter "${name}". Use one of ${known}.`)
   }
   if (value === '') throw new TypeError(`${subject} has no value for the parameter ${name}.`)
+  const maximum = maximums[name]
+  if (maximum && !(/^[1-9]\d*$/.test(value) && Number(value) <= maximum)) {
+    throw new TypeError(`The parameter ${name} must be a number from 1 to ${maximum}.`)
+  }
   const allowed = choices[name]
   if (!allowed) return value
   if (!allowed.includes(value.toLowerCase())) {

@@ -83,6 +83,8 @@ test('URLs must agree with each other and with the options', () => {
     ['amqps://a,amqps://b?cafile=x', /URL 2 has the unknown parameter "cafile".*cacertfile/],
     ['amqps://a?cacertfile=', /no value for the parameter cacertfile/],
     ['amqps://a?verify=false', /must be verify_peer or verify_none/],
+    ['amqp://a?heartbeat=0', /heartbeat must be a number from 1 to 65535/],
+    ['amqp://a?connection_timeout=3600001', /connection_timeout must be a number from 1 to/],
     ['amqp://a?cacertfile=x', /cacertfile needs URLs that start with amqps/],
     ['amqps://a?keyfile=x', /need certfile/],
     [external, /need certfile/],

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, test } from 'node:test'
 import { defineJob } from 'triagemq'
-import { managementOf, openScene, until } from './core/scene.js'
+import { managementOf, openProxy, openScene, until } from './core/scene.js'
 
 const directory = mkdtempSync(join(tmpdir(), 'triagemq-login-'))
 const path = (name) => join(directory, name)
@@ -77,13 +77,13 @@ async function runOneJob({ app, queue, work }) {
   assert.equal(await (await app.enqueue(job)).result(), 'done')
 }
 
+const consumerOf = (scene) =>
+  until(async () => (await api('GET', 'consumers')).find(({ queue }) => queue.name === scene.queue))
+
 /** Runs a job, and checks the user of the worker's connection. */
 async function runOneJobAs(scene, user) {
   await runOneJob(scene)
-  const consumer = await until(async () =>
-    (await api('GET', 'consumers')).find(({ queue }) => queue.name === scene.queue),
-  )
-  assert.equal(consumer.channel_details.user, user)
+  assert.equal((await consumerOf(scene)).channel_details.user, user)
 }
 
 /** Starts a worker, and waits until it reports that it cannot connect for the given reason. */
@@ -145,8 +145,9 @@ describe('logins', { concurrency: true }, () => {
   test('an unusable file stops an enqueue and a worker', async (t) => {
     const cases = [
       [{ cacertfile: path('missing.pem') }, /ENOENT.*missing\.pem/],
-      [{ cacertfile: path('config.toml') }, /cacertfile is not a PEM file/],
-      [{ keyfile: path('server.key') }, /key values mismatch/],
+      [{ cacertfile: path('config.toml') }, /cacertfile .*config\.toml must be a valid PEM file/],
+      [{ cacertfile: files.keyfile }, /cacertfile .*client\.key must be a valid PEM file/],
+      [{ keyfile: path('server.key') }, /needs its key.*key values mismatch/],
     ]
     for (const [parameters, message] of cases) {
       const { app } = openScene(t, { url: urlWith({ ...files, ...parameters }) })
@@ -164,6 +165,24 @@ describe('logins', { concurrency: true }, () => {
     const scene = openScene(t, { url: `${unreachable},amqps://${secure}` })
     await runOneJobAs(scene, 'client')
     assert.ok(await api('GET', `queues/shop/${scene.queue}`))
+  })
+
+  test('a URL can shorten the heartbeat interval, but not lengthen it', async (t) => {
+    for (const [asked, used] of Object.entries({ 4: 4, 600: 5 })) {
+      const scene = openScene(t, { url: `amqp://${plain}?heartbeat=${asked},` })
+      await runOneJob(scene)
+      const name = (await consumerOf(scene)).channel_details.connection_name
+      assert.equal((await api('GET', `connections/${encodeURIComponent(name)}`)).timeout, used)
+    }
+  })
+
+  test('a URL limits the time for connecting', async (t) => {
+    const silent = await openProxy(t, `amqp://${plain}`)
+    silent.filter = () => ''
+    // With the default limit, the enqueue would time out before its first attempt to connect ends.
+    const url = `${silent.url}?connection_timeout=1`
+    const { app } = openScene(t, { url, enqueueTimeout: 5000 })
+    await assert.rejects(app.enqueue(defineJob('job')), /The node does not answer/)
   })
 
   test('a list of URLs works if one of them does', (t) =>

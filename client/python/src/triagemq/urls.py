@@ -84,10 +84,12 @@ def _split(url: str) -> tuple[Address, list[tuple[str, str]]]:
     if has_stray_part or not is_valid or len(unquote(parts.path).encode()) > 256:
         raise ValueError(_MALFORMED)
     values = parse_qsl(parts.query, keep_blank_values=True)
-    for name, _ in values:
+    for name, value in values:
         if name not in _PARAMETERS:
             known = ", ".join(sorted(_PARAMETERS))
             raise ValueError(f"unknown parameter {name!r}; the parameters are {known}")
+        if not value:
+            raise ValueError(f"the parameter {name} has no value")
     values.append(("scheme", parts.scheme))
     optional = {"user": parts.username, "password": parts.password}
     optional["virtual host"] = parts.path[1:] or None
@@ -102,15 +104,27 @@ def _tls_context(
         for name in shared.keys() & _TLS_PARAMETERS - {"server_name_indication"}:
             raise ValueError(f"the parameter {name} has no effect together with ssl_context")
         return given
-    context = ssl.create_default_context(cafile=shared.get("cacertfile"))
+    try:
+        context = ssl.create_default_context(cafile=shared.get("cacertfile"))
+    except OSError as error:
+        raise ValueError(f"cacertfile must name a valid PEM file: {error}") from error
     if _choice(shared, "verify", "verify_peer", "verify_none") == "verify_none":
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
     if "certfile" in shared:
-        context.load_cert_chain(shared["certfile"], shared.get("keyfile"))
+        _load_certificate(context, shared["certfile"], shared.get("keyfile"))
     elif external or "keyfile" in shared:
         raise ValueError("keyfile and auth_mechanism=external need certfile")
     return context
+
+
+def _load_certificate(context: ssl.SSLContext, certfile: str, keyfile: str | None) -> None:
+    try:
+        # Without a password, OpenSSL would prompt for that of an encrypted key.
+        context.load_cert_chain(certfile, keyfile, password="")
+    except OSError as error:
+        rule = "certfile and keyfile must name a certificate and its unencrypted key in PEM files"
+        raise ValueError(f"{rule}: {error}") from error
 
 
 def _choice(shared: dict[str, str], name: str, default: str, other: str) -> str:

@@ -175,7 +175,8 @@ func (s *scenario) isDuplicateOf(m, other *scenarioMessage) bool {
 		return false
 	}
 	if q.cacheMillis != 0 {
-		return other.firstQueue == q && s.nowMillis <= other.arrivalMillis+q.cacheMillis
+		// A window remembers only the IDs of messages that were published directly to its queue.
+		return other.firstQueue == q && s.nowMillis <= other.publishedMillis+q.cacheMillis
 	}
 	return other.isExpected && other.queue == q
 }

@@ -30,7 +30,7 @@ type scenarioMessage struct {
 	job                                          *scenarioJob
 	number                                       int
 	queue                                        *scenarioQueue // in which it is to run
-	firstQueue                                   *scenarioQueue // to which it was published
+	firstQueue                                   *scenarioQueue // to which it was published directly, or nil
 	awaited                                      *scenarioBatch // if it is a completion job
 	debounceID, deduplicationID                  string
 	isRetry, usesDelayQueue, usesDelayedExchange bool

@@ -108,11 +108,11 @@ func (s *scenario) publish(ref command.Ref, m *scenarioMessage, p content.Proper
 	case "delayed exchange":
 		p.Headers = p.Headers.With(headerDelay, waitMillis)
 		exchange, m.arrivalMillis = "later", dueMillis
-		m.usesDelayedExchange = true
+		m.usesDelayedExchange, m.firstQueue = true, nil
 	case "delay queue":
 		waitMillis, dueMillis = scenarioDelayQueueMillis, s.nowMillis+scenarioDelayQueueMillis
 		exchange, key, m.arrivalMillis = "", m.queue.delayQueue(), dueMillis
-		m.usesDelayQueue = true
+		m.usesDelayQueue, m.firstQueue = true, nil
 	}
 	if m.debounceID != "" && !m.isRetry && m.arrivalMillis == s.nowMillis {
 		dueMillis = max(dueMillis, s.nowMillis+m.queue.debounceMillis)

@@ -152,27 +152,7 @@ func writeDurably(path string) {
 	os.Remove(path)
 }
 
-// Measure wraps a log store so that d measures its writes.
-func (d *Disk) Measure(log raft.LogStore) raft.LogStore { return measuredLog{log, d} }
-
-type measuredLog struct {
-	raft.LogStore
-	disk *Disk
+// Measure calls write, which appends the entries to the log, and records how long it takes.
+func (d *Disk) Measure(logs []*raft.Log, write func() error) error {
+	return d.timeWrite(sizeAllowance(logs), write)
 }
-
-// IsMonotonic implements raft.MonotonicLogStore by asking the wrapped store. Embedding alone would
-// hide that optional interface from Raft.
-func (m measuredLog) IsMonotonic() bool {
-	log, ok := m.LogStore.(raft.MonotonicLogStore)
-	return ok && log.IsMonotonic()
-}
-
-// StoreLogs implements raft.LogStore.
-func (m measuredLog) StoreLogs(logs []*raft.Log) error {
-	return m.disk.timeWrite(sizeAllowance(logs), func() error { return m.LogStore.StoreLogs(logs) })
-}
-
-// StoreLog implements raft.LogStore.
-func (m measuredLog) StoreLog(log *raft.Log) error { return m.StoreLogs([]*raft.Log{log}) }
-
-var _ raft.MonotonicLogStore = measuredLog{}

@@ -137,7 +137,7 @@ func TestLargeWriteIsNotSlow(t *testing.T) {
 	for size, want := range map[int]time.Duration{100: 1400 * time.Millisecond, 16 << 20: 120 * time.Millisecond} {
 		faketime.Test(t, func(t *testing.T) {
 			var d Disk
-			if err := d.timeWrite(sizeAllowance([]*raft.Log{{Data: make([]byte, size)}}), func() error { time.Sleep(1400 * time.Millisecond); return nil }); err != nil {
+			if err := d.Measure([]*raft.Log{{Data: make([]byte, size)}}, func() error { time.Sleep(1400 * time.Millisecond); return nil }); err != nil {
 				t.Fatal(err)
 			}
 			if took, _ := d.typicalWriteTime(time.Now()); took != want {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -91,4 +92,30 @@ func TestDurableIndexIsSynced(t *testing.T) {
 		}
 		noError(t, logs.Close())
 	})
+}
+
+// A leader notices a hung disk only if it hangs during a measurement.
+func TestMeasurementIncludesTheDurableIndex(t *testing.T) {
+	for name, inBackground := range map[string]bool{"synchronous": false, "in the background": true} {
+		t.Run(name, func(t *testing.T) {
+			var logs *Store
+			var measured [][2]uint64 // the durable index before and after each measurement
+			cfg := storeConfig(t, raft.NewInmemStore(), t.TempDir())
+			cfg.NeedsFollower = func() bool { return inBackground }
+			cfg.Measured = func(_ []*raft.Log, write func() error) error {
+				before := logs.durable.index
+				err := write()
+				measured = append(measured, [2]uint64{before, logs.durable.index})
+				return err
+			}
+			logs, err := Open(cfg)
+			noError(t, err)
+			noError(t, logs.StoreLogs(entries("e", 3, 1, 7)))
+			noError(t, logs.StoreLog(newCommand(8)))
+			noError(t, logs.Close())
+			if want := [][2]uint64{{0, 7}, {7, 8}}; !slices.Equal(measured, want) {
+				t.Errorf("the measurements raised the durable index by %v, want %v", measured, want)
+			}
+		})
+	}
 }

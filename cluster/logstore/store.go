@@ -68,6 +68,9 @@ type Config struct {
 	// given this store as Hooks.Durability. NeedsFollower runs on raft's main goroutine. If it is
 	// nil, every write is synchronous.
 	NeedsFollower func() bool
+	// Measured optionally wraps each append, for example to time it. It must call write once, and
+	// return its result.
+	Measured func(logs []*raft.Log, write func() error) error
 }
 
 func (cfg Config) validate() error {
@@ -108,6 +111,7 @@ type Store struct {
 	watchdog     *watchdog
 	cache        *entryCache
 	keepFrom     func() uint64
+	measured     func(logs []*raft.Log, write func() error) error
 	verifiedFrom uint64 // first index that Open verified
 
 	needsFollower func() bool
@@ -141,6 +145,7 @@ func Open(cfg Config) (*Store, error) {
 		cache:    newEntryCache(cfg.CacheBytes),
 
 		keepFrom:      cfg.KeepFrom,
+		measured:      cfg.Measured,
 		needsFollower: cfg.NeedsFollower,
 		writes:        make(chan *pendingWrite, 1),
 
@@ -323,12 +328,19 @@ func (s *Store) store(logs []*raft.Log) error {
 }
 
 // write appends to the inner store and then raises the durable index. A crash in between leaves the
-// index behind the log, which is harmless.
+// index behind the log, which is harmless. Both steps are measured, because a disk can hang in
+// either, and a leader must notice that to transfer its leadership.
 func (s *Store) write(logs []*raft.Log) error {
-	if err := s.inner.StoreLogs(logs); err != nil {
-		return err
+	write := func() error {
+		if err := s.inner.StoreLogs(logs); err != nil {
+			return err
+		}
+		return s.durable.raise(logs[len(logs)-1].Index)
 	}
-	return s.durable.raise(logs[len(logs)-1].Index)
+	if s.measured == nil {
+		return write()
+	}
+	return s.measured(logs, write)
 }
 
 func checkContiguous(logs []*raft.Log) error {

@@ -52,8 +52,8 @@ type Config struct {
 	CacheBytes    int64       // memory for recent entries
 	NeedsFollower func() bool // see logstore.Config
 	SegmentBytes  int         // for raft-wal, whose compaction frees whole segments
-	// Measured optionally wraps the log store, for example to time its writes.
-	Measured func(raft.LogStore) raft.LogStore
+	// Measured optionally wraps each append to the log (see logstore.Config).
+	Measured func(logs []*raft.Log, write func() error) error
 	Usage    *Usage
 	// Free returns the available disk space in bytes. It is normally datadir.Free.
 	Free   func(path string) (int64, error)
@@ -83,16 +83,13 @@ func (s *Stores) openAll(cfg *Config) error {
 	if err != nil {
 		return fmt.Errorf("opening the raft log: %w", err)
 	}
-	if cfg.Measured != nil {
-		inner = cfg.Measured(inner)
-	}
 	if s.Snapshots, err = openSnapshots(cfg.Dir.Path, cfg.Logger.Named("snapshot")); err != nil {
 		return fmt.Errorf("opening snapshots: %w", err)
 	}
 	s.Logs, err = logstore.Open(logstore.Config{
 		Inner: inner, Dir: cfg.Dir.File("log"), WriteBound: cfg.WriteBound, CacheBytes: cfg.CacheBytes, Fatal: cfg.Fatal,
 		KeepFrom: func() uint64 { return cfg.Usage.keepFrom(time.Now()) }, Covered: s.Snapshots.Newest().Index,
-		NeedsFollower: cfg.NeedsFollower,
+		NeedsFollower: cfg.NeedsFollower, Measured: cfg.Measured,
 	})
 	if err != nil {
 		return fmt.Errorf("checking the raft log: %w", err)

@@ -120,7 +120,7 @@ def _tls_context(
 
 def _load_certificate(context: ssl.SSLContext, certfile: str, keyfile: str | None) -> None:
     try:
-        # Without a password, OpenSSL would prompt for that of an encrypted key.
+        # The empty password keeps OpenSSL from prompting if the key is encrypted.
         context.load_cert_chain(certfile, keyfile, password="")
     except OSError as error:
         rule = "certfile and keyfile must name a certificate and its unencrypted key in PEM files"

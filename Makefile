@@ -240,8 +240,9 @@ chaos-clocks: build ## test TTLs, retention, delays and schedules while most or 
 	$(CHAOS_RUN) --clocks --faults most-clocks-ahead,most-clocks-back,all-clocks-ahead,all-clocks-back,clock-2099,kill --workloads delay,expire,stream,schedule,sqs --duration 3m $(CHAOS)
 
 .PHONY: chaos-sites
-chaos-sites: build ## test two sites with a delayed link: network, disk and clock faults, planned switches and two promotions (about ten minutes; needs root and iptables)
-	$(CHAOS_RUN) --standby 3 --site-delay 40ms --disks strict --clocks $(CHAOS)
+chaos-sites: build ## test two sites with a delayed link: network, disk and clock faults, planned switches and two promotions (about 15 minutes; needs root and iptables)
+	$(CHAOS_RUN) --standby 3 --site-delay 40ms --disks strict --clocks --part 1/2 $(CHAOS)
+	$(CHAOS_RUN) --standby 3 --site-delay 40ms --disks strict --clocks --part 2/2 $(CHAOS)
 	$(CHAOS_RUN) --standby 3 --site-delay 40ms --disks strict --disaster cut --duration 10s
 	$(CHAOS_RUN) --standby 3 --site-delay 40ms --disks strict --disaster kill --duration 10s
 

@@ -4,7 +4,10 @@ import (
 	"errors"
 	"runtime"
 	"strconv"
+	"strings"
 
+	"github.com/triagemq/triagemq/cmd/internal/exit"
+	"github.com/triagemq/triagemq/testing/chaos/history"
 	"github.com/triagemq/triagemq/testing/chaos/workload"
 )
 
@@ -42,4 +45,37 @@ func (o *runFlags) setRate(text string) error {
 	}
 	o.rate, o.hasRate = rate, true
 	return nil
+}
+
+// workloadPart is the value of --part. The clients of a workload use CPU time even at the lowest
+// rate, so a machine that is too small for all workloads must run them in several parts. The zero
+// value selects all workloads.
+type workloadPart struct{ number, total int }
+
+// set parses the value of --part.
+func (p *workloadPart) set(text string) error {
+	before, after, _ := strings.Cut(text, "/")
+	number, numberErr := strconv.Atoi(before)
+	total, totalErr := strconv.Atoi(after)
+	if numberErr != nil || totalErr != nil || number < 1 || number > total {
+		return errors.New("want K/N with K between 1 and N, such as 1/2")
+	}
+	p.number, p.total = number, total
+	return nil
+}
+
+// of returns the workloads in this part. Similar workloads are neighbors in the list, so the parts
+// take turns, and each part gets a mix.
+func (p workloadPart) of(workloads []history.Kind) ([]history.Kind, error) {
+	if p.total == 0 {
+		return workloads, nil
+	}
+	if p.total > len(workloads) {
+		return nil, exit.UsageErrorf("--part %d/%d: there are more parts than workloads (%d)", p.number, p.total, len(workloads))
+	}
+	var chosen []history.Kind
+	for i := p.number - 1; i < len(workloads); i += p.total {
+		chosen = append(chosen, workloads[i])
+	}
+	return chosen, nil
 }

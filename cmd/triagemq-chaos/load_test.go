@@ -1,8 +1,11 @@
 package main
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/testing/chaos/history"
 	"github.com/triagemq/triagemq/testing/chaos/workload"
 )
 
@@ -36,5 +39,38 @@ func TestSizeLoad(t *testing.T) {
 		if c.flags.rate != c.want {
 			t.Errorf("rate for %s = %d, want %d", name, c.flags.rate, c.want)
 		}
+	}
+}
+
+func TestPartsDivideTheWorkloads(t *testing.T) {
+	for _, c := range []struct {
+		part string
+		want []history.Kind
+	}{
+		{"1/1", []history.Kind{"queue", "fanout", "dead"}},
+		{"1/2", []history.Kind{"queue", "dead"}},
+		{"2/2", []history.Kind{"fanout"}},
+		{"3/3", []history.Kind{"dead"}},
+	} {
+		flags := runFlags{nodes: 3, length: 1, faults: "none", workloads: "queue,fanout,dead", dir: t.TempDir()}
+		if err := flags.part.set(c.part); err != nil {
+			t.Fatalf("--part %s: %v", c.part, err)
+		}
+		cfg, err := flags.config()
+		if err != nil || !slices.Equal(cfg.Workloads, c.want) {
+			t.Errorf("--part %s selected %v with the error %v, want %v", c.part, cfg.Workloads, err, c.want)
+		}
+	}
+}
+
+func TestInvalidParts(t *testing.T) {
+	for _, text := range []string{"", "1", "1/", "/2", "0/2", "3/2", "-1/2", "1/0", "1/2/3", "one/2", "1/99999999999999999999"} {
+		if err := new(workloadPart).set(text); err == nil {
+			t.Errorf("--part %q was accepted", text)
+		}
+	}
+	flags := runFlags{nodes: 3, length: 1, faults: "none", workloads: "queue", dir: t.TempDir(), part: workloadPart{1, 2}}
+	if _, err := flags.config(); err == nil || !strings.Contains(err.Error(), "more parts than workloads") {
+		t.Errorf("two parts of one workload returned %v, want an error about the number of parts", err)
 	}
 }

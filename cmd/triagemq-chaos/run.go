@@ -29,6 +29,8 @@ writes an HTML report. By default, a run takes five minutes and does not need ro
 
 The nodes and their clients share this machine, so the default --rate is 540 times the number of
 CPUs, divided by the number of nodes and the number of workloads. It is at least 10 and at most 150.
+If even that rate overloads the machine, test half of the workloads with --part 1/2, and then the
+others with --part 2/2.
 
 --network, --disks, --clocks and --memory enable more faults by giving each node its own network
 namespace, disk, wall clock or cgroup. All except --clocks need root. Run triagemq-chaos faults to
@@ -61,6 +63,7 @@ type runFlags struct {
 	seed                    uint64
 	length                  time.Duration
 	faults, workloads       string
+	part                    workloadPart
 	rate                    int
 	hasRate                 bool // the command line has --rate
 	memoryMax, memoryLimit  int64
@@ -80,6 +83,7 @@ func (o *runFlags) addWorkloadFlags(fs *flag.FlagSet) {
 	fs.DurationVar(&o.length, "duration", 5*time.Minute, "how long to inject faults")
 	fs.StringVar(&o.faults, "faults", "", "comma-separated `names` of the faults to inject, or none (default: all available faults; with --url, only the --strike commands)")
 	fs.StringVar(&o.workloads, "workloads", "", "comma-separated `names` of the workloads to run (default: all)")
+	fs.Func("part", "divide the workloads into N parts and run only part K, given as `K/N`", o.part.set)
 	fs.Func("rate", "`number` of publishes per second for each workload (default: 10 to 150, depending on the CPUs, nodes and workloads)", o.setRate)
 	fs.Int64Var(&o.memoryMax, "memory-max", 2<<30, "fail the run if a node's resident memory exceeds this many `bytes`; 0 disables the check, as does --url")
 	fs.StringVar(&o.dir, "dir", "", "`directory` for the history, the report and the node logs (default: chaos-SEED)")
@@ -177,6 +181,9 @@ func (o *runFlags) config() (cfg chaos.Config, err error) {
 	}
 	if o.disaster != "" {
 		cfg.Disaster, cfg.Workloads = nemesis.Disaster(o.disaster), []history.Kind{history.KindDisaster}
+	}
+	if cfg.Workloads, err = o.part.of(cfg.Workloads); err != nil {
+		return cfg, err
 	}
 	o.sizeLoad(len(cfg.Workloads))
 	if o.dir == "" {

@@ -18,6 +18,7 @@ var clusterWarningSection = section{
 			code: Code(health.WarnDiverged), harm: harmCluster,
 			meaning: "The nodes have applied the same changes but have different data, which indicates a " +
 				"bug or faulty hardware.",
+			remedy: "See [A node differs from the majority](../operations/repair.md#a-node-differs-from-the-majority).",
 		},
 		{
 			code: Code(health.WarnCloned), harm: harmCluster,

@@ -60,10 +60,10 @@
 //	            view_forecast.go predicts where a waiting job will go, view_dead.go decides
 //	            which messages are dead, and view_jobs.go counts the jobs of all queues
 //
-// The objects around the message path have their own packages below internal: attribute, audit,
-// auth, batch, consumergroup, debounce, feed, kafkaproducer, parameter, running and schedule. They
-// share the services of package kernel, encode themselves with package record, and reach this
-// package through host.go.
+// The objects around the message path have their own packages below internal: attachment,
+// attribute, audit, auth, batch, consumergroup, feed, jobkey, kafkaproducer, parameter, running,
+// schedule and transaction. They share the services of package kernel, encode themselves with
+// package record, and reach this package through host.go.
 //
 // Package arguments parses arguments and policy definitions, store holds the messages of queues,
 // stream lays out those of streams, job defines the events in job records, route matches bindings,

@@ -64,8 +64,8 @@ func (p *workloadPart) set(text string) error {
 	return nil
 }
 
-// of returns the workloads in this part. Similar workloads are neighbors in the list, so the parts
-// take turns, and each part gets a mix.
+// of returns the workloads in this part. Similar workloads are adjacent in the list, so they are
+// assigned in round-robin order to give each part a mix.
 func (p workloadPart) of(workloads []history.Kind) ([]history.Kind, error) {
 	if p.total == 0 {
 		return workloads, nil

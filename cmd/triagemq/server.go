@@ -45,7 +45,7 @@ const serverDetails = `The exit code says whether a supervisor should restart th
   6    The node is no longer a member of its cluster. Restart it only with an empty data directory.
   130  A second signal interrupted the shutdown.
 
-A node that crashes with a panic or a fatal runtime error, such as running out of memory, prints its stack traces to standard error and exits with SIGABRT, which is 134 in a shell. Restart it. Unlike other Go programs, it does not exit with 2, unless it is process 1 of a container. Because a core file would contain messages, it writes one only if GOTRACEBACK=crash is set.`
+A node that crashes with a panic or a fatal runtime error, such as running out of memory, prints its stack traces to standard error and exits with SIGABRT, which is 134 in a shell. Restart it. Other Go programs exit with 2 after such a crash, but a node does so only if it is process 1 of a container. Because a core file would contain messages, it writes one only if GOTRACEBACK=crash is set.`
 
 const serverExample = `triagemq server --data-dir /var/lib/triagemq
 # one of three nodes; the file has the settings that they share

@@ -30,7 +30,7 @@ var adviceFor = map[WarningCode]advice{
 	WarnDiverged: {
 		impact: "clients may see different queues and messages on different nodes. A node that disagrees with the majority exits; if there is no majority, publishers are blocked",
 		remedy: "keep the data directory and the log of the node that exited, and report the bug. " +
-			"Give that node an empty data directory only while a majority of the nodes serves clients",
+			"If a majority of the nodes is serving clients, start that node with an empty data directory. Otherwise, do not remove its data",
 	},
 	WarnCloned: {
 		impact: "each process votes and confirms as that node, but has only a part of what was sent to the node. " +

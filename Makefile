@@ -241,8 +241,12 @@ chaos-clocks: build ## test TTLs, retention, delays and schedules while most or 
 
 .PHONY: chaos-sites
 chaos-sites: build ## test two sites with a delayed link: network, disk and clock faults, planned switches and two promotions (about 15 minutes; needs root and iptables)
+ifeq ($(filter --workloads% --part%,$(CHAOS)),)
 	$(CHAOS_RUN) --standby 3 --site-delay 40ms --disks strict --clocks --part 1/2 $(CHAOS)
 	$(CHAOS_RUN) --standby 3 --site-delay 40ms --disks strict --clocks --part 2/2 $(CHAOS)
+else
+	$(CHAOS_RUN) --standby 3 --site-delay 40ms --disks strict --clocks $(CHAOS)
+endif
 	$(CHAOS_RUN) --standby 3 --site-delay 40ms --disks strict --disaster cut --duration 10s
 	$(CHAOS_RUN) --standby 3 --site-delay 40ms --disks strict --disaster kill --duration 10s
 

@@ -58,6 +58,7 @@ func TestCommandLines(t *testing.T) {
 		{"run --site-delay 40ms", exit.Usage, "need --standby"},
 		{"run --standby 3 --disaster fire", exit.Usage, "must be cut or kill"},
 		{"run --standby 3 --disaster kill --workloads queue", exit.Usage, "cannot be used with --workloads"},
+		{"run --standby 3 --disaster kill --part 1/2", exit.Usage, "cannot be used with --workloads, --part"},
 		{"judge", exit.Usage, "missing argument"},
 		{"judge " + dir, exit.Failed, "history.jsonl: no such file"},
 		{"judge " + text, exit.Failed, "does not start with a chaos run header"},

@@ -48,9 +48,9 @@ func (o *runFlags) checkDisaster() error {
 	if disaster != nemesis.DisasterCut && disaster != nemesis.DisasterKill {
 		return exit.UsageErrorf("--disaster %s: must be cut or kill", o.disaster)
 	}
-	if o.faults != "" || o.workloads != "" || len(o.strikes) > 0 || o.clocks {
+	if o.faults != "" || o.workloads != "" || o.part.total > 0 || len(o.strikes) > 0 || o.clocks {
 		return exit.UsageErrorf("--disaster has its own workload and fault, and needs correct clocks; " +
-			"it cannot be used with --workloads, --faults, --strike or --clocks")
+			"it cannot be used with --workloads, --part, --faults, --strike or --clocks")
 	}
 	o.network = o.network || disaster == nemesis.DisasterCut
 	o.faults = "none"

@@ -90,8 +90,9 @@ func (ls *leaderState) dequeueEntry(dst []proposal, limitBytes int) []proposal {
 // dequeueSmall is like dequeueEntry, but passes over large proposals, and so may return none.
 //
 // Proposals from different nodes may be reordered, because the network could have done that too.
-// Those from one node keep their order. The leader's own proposals keep their order relative to all
-// others, because they can depend on what was queued before them.
+// Those from one node keep their order, because the state machine ignores a batch that comes early,
+// and the node would have to send it again. The leader's own proposals keep their order relative to
+// all others, because they can depend on what was queued before them.
 func (ls *leaderState) dequeueSmall(dst []proposal, limitBytes int) []proposal {
 	dst = dst[:0]
 	ls.mu.Lock()

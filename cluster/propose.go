@@ -155,7 +155,7 @@ func (p *proposer) proposeEntry() error {
 func (p *proposer) describeEntry() entryStats {
 	p.g.proposing.BeginSized(0)
 	defer p.g.proposing.End()
-	stats := entryStats{proposals: len(p.proposals), consumersAreBusy: p.shares.consumersAreBusy()}
+	stats := entryStats{proposals: len(p.proposals), shareIsLowered: p.shares.isLowered()}
 	for _, prop := range p.proposals {
 		publishes, awaitedAcks := p.g.machine.CountWork(prop.data)
 		stats.publishes += publishes

@@ -42,7 +42,7 @@ const (
 // would otherwise share the next large entry, and wait twice as long or more. The two kinds of
 // entries alternate, so neither kind of client starves.
 //
-// While consumers are busy, the lower share already keeps entries small, so an extra entry saves
+// When busy consumers have lowered the share, entries are already small, so an extra entry saves
 // little time. The rule then applies only after a commit that took longer than queueingMax.
 const largeProposalBytes = 32 << 10
 
@@ -61,7 +61,7 @@ type entryStats struct {
 	publishes, awaitedAcks int  // see replicated.Machine.CountWork
 	hasLargeProposal       bool // see largeProposalBytes
 	hasLargeCommand        bool // see largeCommandBytes
-	consumersAreBusy       bool // before this entry; see shareControl.consumersAreBusy
+	shareIsLowered         bool // before this entry; see shareControl.isLowered
 
 	waited      time.Duration // how long its first proposal was queued
 	took        time.Duration
@@ -79,7 +79,7 @@ func (s entryStats) isWorthWaiting() bool {
 }
 
 func (b *entryBatching) recordEntry(now time.Time, stats entryStats) {
-	b.smallGoFirst = stats.hasLargeProposal && (!stats.consumersAreBusy || stats.took > queueingMax)
+	b.smallGoFirst = stats.hasLargeProposal && (!stats.shareIsLowered || stats.took > queueingMax)
 	b.expectedBytes, b.expectedUntil = 0, now.Add(batchingWindow)
 	if stats.isWorthWaiting() {
 		// 7/8, because sizes vary.

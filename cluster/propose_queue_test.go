@@ -39,22 +39,23 @@ func TestSmallProposalsFollowALargeEntry(t *testing.T) {
 	}
 }
 
-func TestOnlyBusyConsumersAndAFastCommitKeepSmallProposalsInOrder(t *testing.T) {
+func TestOnlyALoweredShareAndAFastCommitKeepSmallProposalsInOrder(t *testing.T) {
 	const smallFirst, inOrder = "a600 | b1 | a600", "a600 | a600 | b1"
 	for name, c := range map[string]struct {
-		awaitedAcks int // for four publishes
-		took        time.Duration
-		want        string
+		awaitedAcks   int // for four publishes
+		fastest, took time.Duration
+		want          string
 	}{
-		"no awaited acks":                  {0, queueingMax, smallFirst},
-		"slow consumers":                   {1, queueingMax, smallFirst},
-		"busy consumers":                   {2, queueingMax, inOrder},
-		"busy consumers and a slow commit": {2, queueingMax + 1, smallFirst},
+		"no awaited acks":                  {0, time.Millisecond, queueingMax, smallFirst},
+		"slow consumers":                   {1, time.Millisecond, queueingMax, smallFirst},
+		"busy consumers":                   {2, time.Millisecond, queueingMax, inOrder},
+		"busy consumers and a slow commit": {2, time.Millisecond, queueingMax + 1, smallFirst},
+		"busy consumers and a slow disk":   {2, 3 * time.Millisecond, queueingMax, smallFirst},
 	} {
 		t.Run(name, func(t *testing.T) {
 			faketime.Test(t, func(t *testing.T) {
 				p := newTestProposer(t)
-				p.shares.recordEntry(time.Now(), entryStats{publishes: 4, awaitedAcks: c.awaitedAcks})
+				p.shares.recordEntry(time.Now(), entryStats{publishes: 4, awaitedAcks: c.awaitedAcks, took: c.fastest})
 				fillQueue(t, p, "a600 a600 b1")
 				if got := drainQueue(p, c.took); got != c.want {
 					t.Errorf("the entries are %q, want %q", got, c.want)
@@ -88,7 +89,7 @@ func drainQueue(p *proposer, took time.Duration) string {
 		p.chooseProposals()
 		stats := p.describeEntry()
 		p.batching.recordEntry(time.Now(), entryStats{
-			hasLargeProposal: stats.hasLargeProposal, consumersAreBusy: stats.consumersAreBusy, took: took,
+			hasLargeProposal: stats.hasLargeProposal, shareIsLowered: stats.shareIsLowered, took: took,
 		})
 		var names []string
 		for _, proposal := range p.proposals {

@@ -13,13 +13,18 @@ import "time"
 // grows otherwise. A slow disk or a long link thus does not cap the rate.
 //
 // A consumer at its prefetch limit receives nothing until its acks are applied, so the time in the
-// queue limits its rate. While such acks are a large part of the log's work, the leader allows only
-// queueingMaxForAcks. A slow consumer sends too few acks for that, so it never slows a publisher.
+// queue limits its rate. While such acks are a large part of the log's work, the leader allows as
+// little as queueingMaxForAcks. A slow consumer sends too few acks for that, so it never slows a
+// publisher.
 const (
 	// queueingMax trades the latency of light clients against the rate of busy ones, because it
 	// decides how large entries become.
 	queueingMax        = 10 * time.Millisecond
 	queueingMaxForAcks = queueingMax / 2
+	// Even a small entry needs a full commit. With slow commits, smaller entries would cost
+	// publishers more than consumers gain. Busy consumers therefore never lower the allowed queueing
+	// below queueingToCommitMin times the fastest commit, or queueingMax if that is less.
+	queueingToCommitMin = 4
 	// fastestPeriod is how long the time of the fastest commit stays valid. It expires because a
 	// disk may slow down.
 	fastestPeriod = 30 * time.Second
@@ -88,10 +93,13 @@ func (c *shareControl) consumersAreBusy() bool { return c.awaitedAcks > c.publis
 
 func (c *shareControl) queueingAllowed() time.Duration {
 	if c.consumersAreBusy() {
-		return queueingMaxForAcks
+		return min(max(queueingMaxForAcks, queueingToCommitMin*c.fastest), queueingMax)
 	}
 	return queueingMax
 }
+
+// isLowered reports whether busy consumers are lowering the share.
+func (c *shareControl) isLowered() bool { return c.queueingAllowed() < queueingMax }
 
 func (c *shareControl) recordCommit(now time.Time, took time.Duration) {
 	if now.After(c.periodEnd) {

@@ -82,6 +82,22 @@ func TestOnlyBusyConsumersLowerTheShare(t *testing.T) {
 	}
 }
 
+func TestBusyConsumersLowerTheShareLessOnASlowDisk(t *testing.T) {
+	for fastest, want := range map[time.Duration]time.Duration{
+		100 * time.Microsecond: 5 * time.Millisecond,
+		time.Millisecond:       5 * time.Millisecond,
+		2 * time.Millisecond:   8 * time.Millisecond,
+		3 * time.Millisecond:   10 * time.Millisecond,
+		time.Second:            10 * time.Millisecond,
+	} {
+		control := newShareControl()
+		control.recordEntry(time.Unix(1, 0), entryStats{publishes: 1, awaitedAcks: 1, took: fastest})
+		if got := control.queueingAllowed(); got != want {
+			t.Errorf("with commits of %v, queueingAllowed() = %v, want %v", fastest, got, want)
+		}
+	}
+}
+
 // An ack that waits for a large entry often gets the next entry to itself.
 func TestOneEntryOfAcksDoesNotOutweighThePublishes(t *testing.T) {
 	control := newShareControl()

@@ -22,8 +22,8 @@ const (
 	queueingMax        = 10 * time.Millisecond
 	queueingMaxForAcks = queueingMax / 2
 	// Even a small entry needs a full commit. With slow commits, smaller entries would cost
-	// publishers more than consumers gain. Busy consumers therefore never lower the allowed queueing
-	// below queueingToCommitMin times the fastest commit, or queueingMax if that is less.
+	// publishers more than consumers gain. Busy consumers therefore never lower the allowed
+	// queueing below queueingToCommitMin times the fastest commit, or queueingMax if that is less.
 	queueingToCommitMin = 4
 	// fastestPeriod is how long the time of the fastest commit stays valid. It expires because a
 	// disk may slow down.

@@ -57,11 +57,12 @@ func (p pods) deploy() {
 	p.healthy(3)
 }
 
-// losePods runs the documented chaos test against the cluster.
+// losePods runs the documented chaos test against the cluster. The seed deletes one pod at a time
+// and then all three together, after which only the Service leads to their new addresses.
 func (p pods) losePods() {
-	p.do(`admin vhost add chaos; pod=$(kubectl get pod triagemq-0 --output jsonpath={.status.podIP})`)
+	p.do(`admin vhost add chaos; service=$(kubectl get service triagemq-http --output jsonpath={.spec.clusterIP})`)
 	run := readGuide(p.t, "docs/chaos.md").block("lose-pod")
-	p.do("../triagemq/bin/" + strings.Replace(run, "secret@mq-0.example", url.PathEscape(password)+"@$pod", 1) + " --duration 40s --workloads queue,once")
+	p.do("../triagemq/bin/" + strings.Replace(run, "secret@mq-0.example", url.PathEscape(password)+"@$service", 1) + " --duration 40s --workloads queue,once --seed 495224")
 	p.healthy(3)
 }
 

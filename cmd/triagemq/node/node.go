@@ -81,6 +81,8 @@ func Open(cfg Config) (n *Node, err error) {
 	if err = n.prepare(); err != nil {
 		return nil, err
 	}
+	// Create the reloaders now, because the files can change while a large state is restored.
+	trustFiles, listenerFiles := cfg.trustReloader(n.trust), cfg.listenerReloader(&n.certs)
 	n.log.Info("starting", append([]any{"version", Version, "pid", os.Getpid()}, cfg.Settings()...)...)
 	for _, m := range cfg.Misnomers {
 		n.log.Warn("ignoring an unknown environment variable; check its spelling", "variable", m.Variable, "nearest", m.Nearest)
@@ -175,10 +177,10 @@ func Open(cfg Config) (n *Node, err error) {
 	n.wg.Go(func() { n.snapshotAfterSkips(ctx) })
 	n.startBackups()
 	if cfg.ClusterSecretFile != "" || cfg.PeerTLSCert != "" {
-		n.wg.Go(func() { cfg.trustReloader(n.trust).watch(ctx, n.log.Named("trust")) })
+		n.wg.Go(func() { trustFiles.watch(ctx, n.log.Named("trust")) })
 	}
 	if cfg.servesTLS() {
-		n.wg.Go(func() { cfg.listenerReloader(&n.certs).watch(ctx, n.log.Named("tls")) })
+		n.wg.Go(func() { listenerFiles.watch(ctx, n.log.Named("tls")) })
 	}
 	if cfg.RepairMode {
 		n.log.Warn("this node is in repair mode; it serves only the management API", "see", skip.Procedure)

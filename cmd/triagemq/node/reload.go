@@ -17,6 +17,15 @@ type fileReloader struct {
 	description string   // names the files in the log
 	files       []string // empty paths are skipped
 	reload      func() error
+	seen        []byte // the contents at the last check
+}
+
+// newFileReloader returns a reloader that reports every change from now on, even if watch starts
+// much later.
+func newFileReloader(description string, files []string, reload func() error) *fileReloader {
+	r := &fileReloader{description: description, files: files, reload: reload}
+	r.seen = r.contents()
+	return r
 }
 
 // watch polls until ctx ends. If a reload fails, the previous contents stay in use. The files may
@@ -24,22 +33,22 @@ type fileReloader struct {
 func (r *fileReloader) watch(ctx context.Context, log hclog.Logger) {
 	tick := time.NewTicker(reloadInterval)
 	defer tick.Stop()
-	var seen []byte // nil, so that the first tick picks up changes since startup
-	for {
+	for first := true; ; first = false {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
 		now := r.contents()
-		if bytes.Equal(now, seen) {
+		changed := !bytes.Equal(now, r.seen)
+		// The first tick always reloads, because the node read the files just before it created r.
+		if !changed && !first {
 			continue
 		}
-		first := seen == nil
-		seen = now
+		r.seen = now
 		if err := r.reload(); err != nil {
 			log.Warn(r.description+" changed but cannot be used; the previous ones stay in use", "error", err)
-		} else if !first {
+		} else if changed {
 			log.Info("reloaded " + r.description)
 		}
 	}

@@ -67,7 +67,8 @@ func (l *listenerCertificates) httpsConfig() *tls.Config {
 
 // listenerReloader returns a reloader for the TLS files of the AMQPS and HTTPS listeners.
 func (c *Config) listenerReloader(certs *listenerCertificates) *fileReloader {
-	return &fileReloader{description: "the TLS certificates", files: []string{c.TLSCert, c.TLSKey, c.TLSCA}, reload: func() error { return c.loadListenerCertificates(certs) }}
+	files := []string{c.TLSCert, c.TLSKey, c.TLSCA}
+	return newFileReloader("the TLS certificates", files, func() error { return c.loadListenerCertificates(certs) })
 }
 
 // loadListenerCertificates reads the TLS files into certs. With --tls-ca, a client must present a

@@ -91,10 +91,8 @@ func (c *Config) peerCertificates() (*mux.Certificates, error) {
 
 // trustReloader returns a reloader for the cluster secret and the peer certificates.
 func (c *Config) trustReloader(trust *mux.Trust) *fileReloader {
-	return &fileReloader{
-		description: "the cluster secret and the peer certificates", files: []string{c.ClusterSecretFile, c.PeerTLSCert, c.PeerTLSKey, c.PeerTLSCA},
-		reload: func() error { return c.reloadTrust(trust) },
-	}
+	files := []string{c.ClusterSecretFile, c.PeerTLSCert, c.PeerTLSKey, c.PeerTLSCA}
+	return newFileReloader("the cluster secret and the peer certificates", files, func() error { return c.reloadTrust(trust) })
 }
 
 func (c *Config) reloadTrust(trust *mux.Trust) error {

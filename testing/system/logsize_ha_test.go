@@ -21,7 +21,9 @@ import (
 // must survive.
 func TestHALogStaysShort(t *testing.T) {
 	const through, bodyBytes = 2560 << 20, 64 << 10
-	const boundBytes = 1<<30 /* kept behind a snapshot */ + 2*64<<20 /* a snapshot is due, and being taken */ + 3*64<<20 /* segments */
+	// These are the limits in "Bounds on disk use" on that page, for heavy publishing.
+	const keptBytes, sinceSnapshotBytes, segmentBytes = 1 << 30, 256 << 20, 64 << 20
+	const boundBytes = keptBytes + sinceSnapshotBytes + 3*segmentBytes
 	c := harness.Start(t, 1)
 	n := c.Nodes[0]
 	ch := channel(t, n)

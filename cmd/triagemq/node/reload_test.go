@@ -19,17 +19,17 @@ import (
 func TestReloaderLogsEachChangeOnce(t *testing.T) {
 	for name, c := range map[string]struct {
 		atCreation, beforeFirstTick, afterFirstTick string // the contents of the file
-		wantLines                                   int
+		wantReloads, wantLines                      int
 	}{
-		"no change":                       {"a", "a", "a", 0},
-		"a change before the reloader":    {"b", "b", "b", 0},
-		"a change before the first tick":  {"a", "b", "b", 1},
-		"a change after the first tick":   {"a", "a", "b", 1},
-		"a change that is later reverted": {"a", "b", "a", 2},
+		"no change":                       {"a", "a", "a", 1, 0},
+		"a change before the reloader":    {"b", "b", "b", 1, 0},
+		"a change before the first tick":  {"a", "b", "b", 1, 1},
+		"a change after the first tick":   {"a", "a", "b", 2, 1},
+		"a change that is later reverted": {"a", "b", "a", 2, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			faketime.Test(t, func(t *testing.T) {
-				file, loaded := filepath.Join(t.TempDir(), "secret"), "a"
+				file, loaded, reloads := filepath.Join(t.TempDir(), "secret"), "a", 0
 				write := func(text string) {
 					if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 						t.Fatal(err)
@@ -39,6 +39,7 @@ func TestReloaderLogsEachChangeOnce(t *testing.T) {
 				r := newFileReloader("the secret", []string{file}, func() error {
 					text, err := os.ReadFile(file)
 					loaded = string(text)
+					reloads++
 					return err
 				})
 				write(c.beforeFirstTick)
@@ -55,8 +56,8 @@ func TestReloaderLogsEachChangeOnce(t *testing.T) {
 				write(c.afterFirstTick)
 				<-done
 
-				if loaded != c.afterFirstTick {
-					t.Errorf("the node uses %q, want %q", loaded, c.afterFirstTick)
+				if loaded != c.afterFirstTick || reloads != c.wantReloads {
+					t.Errorf("the node uses %q after %d reloads, want %q after %d", loaded, reloads, c.afterFirstTick, c.wantReloads)
 				}
 				if got := strings.Count(out.String(), "reloaded the secret"); got != c.wantLines {
 					t.Errorf("the node logged %d reloads, want %d:\n%s", got, c.wantLines, &out)

@@ -137,6 +137,14 @@ class Worker:
         """Returns the result of an inspect command for this worker."""
         return until(f"{self.name} to answer", lambda: (question(self.ask()) or {}).get(self.name))
 
+    def await_queues(self, *names):
+        """Waits until the worker consumes from exactly these queues. A worker replies to
+        add_consumer and cancel_consumer before it carries them out."""
+        def done():
+            queues = (self.ask().active_queues() or {}).get(self.name)
+            return queues is not None and {q["name"] for q in queues} == set(names)
+        until(f"{self.name} to consume from {names}", done)
+
     def kill(self, number):
         """Stops the worker and its pool."""
         with contextlib.suppress(ProcessLookupError):
@@ -303,11 +311,13 @@ def remote_control():
         until("all to have run", lambda: len(lines("limited")) == 5)
         assert time.monotonic() - began > 1.2, "the rate limit had no effect"
         assert "no longer consuming" in tell(w, "cancel_consumer", "work")["ok"]
+        w.await_queues()
         tasks.note.delay("cancelled", "x")
         until("the message to wait", lambda: count("work") == 1)
         equal({"ok": "add consumer work"}, tell(w, "add_consumer", "work"))
         until("the message to be taken", lambda: lines("cancelled"))
         tell(w, "add_consumer", "later", exchange="later", exchange_type="direct", routing_key="later")
+        w.await_queues("work", "later")
         tasks.note.apply_async(["new queue", "x"], exchange="later", routing_key="later")
         until("a new queue to be consumed", lambda: lines("new queue"))
 

@@ -18,7 +18,8 @@ import celery_sqs_app as tasks  # noqa: E402
 
 @contextlib.contextmanager
 def worker(queue):
-    command = [sys.executable, "-B", "-m", "celery", "-A", "celery_sqs_app", "worker", "-Q", queue, "-c", "2", "-l", "WARNING"]
+    # The worker has its own session, so only setpriv ends it if the suite times out.
+    command = ["setpriv", "--pdeathsig", "KILL", sys.executable, "-B", "-m", "celery", "-A", "celery_sqs_app", "worker", "-Q", queue, "-c", "2", "-l", "WARNING"]
     process = subprocess.Popen(command, start_new_session=True, stdout=sys.stderr)
     try:
         yield process

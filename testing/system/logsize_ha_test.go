@@ -21,7 +21,7 @@ import (
 // must survive.
 func TestHALogStaysShort(t *testing.T) {
 	const through, bodyBytes = 2560 << 20, 64 << 10
-	// These are the limits in "Bounds on disk use" on that page, for heavy publishing.
+	// These limits for heavy publishing come from "Bounds on disk use" in docs/design/log.md.
 	const keptBytes, sinceSnapshotBytes, segmentBytes = 1 << 30, 256 << 20, 64 << 20
 	const boundBytes = keptBytes + sinceSnapshotBytes + 3*segmentBytes
 	c := harness.Start(t, 1)

@@ -41,7 +41,8 @@ func (r *fileReloader) watch(ctx context.Context, log hclog.Logger) {
 		}
 		now := r.contents()
 		changed := !bytes.Equal(now, r.seen)
-		// The first tick always reloads, because the node read the files just before it created r.
+		// The first tick always reloads, in case a file changed after the node loaded it but before
+		// newFileReloader read it.
 		if !changed && !first {
 			continue
 		}

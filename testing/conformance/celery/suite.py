@@ -116,7 +116,7 @@ class Worker:
 
     def __init__(self, name, queues, *options, node=0, concurrency=2):
         self.name, self.log = f"{name}@test", os.path.join(DIR, f"{name}.log")
-        # The worker has its own session, so only setpriv ends it if the suite times out.
+        # setpriv makes the kernel kill the worker when this process dies, as after a timeout.
         command = ["setpriv", "--pdeathsig", "KILL", sys.executable, "-m", "celery", "-A", "tasks", "worker", "-n", self.name, "-Q", queues, "-c", str(concurrency), "-l", "INFO", "-E", *options]
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(command, env={**os.environ, "BROKER": brokers(node)}, stdout=log, stderr=log, start_new_session=True)

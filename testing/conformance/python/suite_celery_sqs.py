@@ -18,7 +18,7 @@ import celery_sqs_app as tasks  # noqa: E402
 
 @contextlib.contextmanager
 def worker(queue):
-    # The worker has its own session, so only setpriv ends it if the suite times out.
+    # setpriv makes the kernel kill the worker when this process dies, as after a timeout.
     command = ["setpriv", "--pdeathsig", "KILL", sys.executable, "-B", "-m", "celery", "-A", "celery_sqs_app", "worker", "-Q", queue, "-c", "2", "-l", "WARNING"]
     process = subprocess.Popen(command, start_new_session=True, stdout=sys.stderr)
     try:

@@ -65,7 +65,8 @@ func (c *connection) refuseUnconfirmed() {
 func (ch *channel) handleEffect(e *fsm.Effect) {
 `},
 			},
-			Trial: Trial{Workloads: []string{"queue"}, Faults: []string{"kill"}, Length: 30 * time.Second, Checkers: []string{"total"}},
+			Stage: slowThirdNode,
+			Trial: Trial{Workloads: []string{"queue"}, Faults: []string{"transfer"}, Length: time.Minute, Checkers: []string{"total"}, Anomaly: "aborted"},
 		},
 		{
 			Name: "read-local", About: "a node serves reads from its local state, even if that state is stale",

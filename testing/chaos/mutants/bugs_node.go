@@ -1,6 +1,10 @@
 package mutants
 
-import "time"
+import (
+	"time"
+
+	"github.com/triagemq/triagemq/testing/chaos/checker"
+)
 
 // nodeMutants returns bugs in how a node serves its clients when it or another node fails.
 func nodeMutants() []Mutant {
@@ -66,7 +70,7 @@ func (ch *channel) handleEffect(e *fsm.Effect) {
 `},
 			},
 			Stage: slowThirdNode,
-			Trial: Trial{Workloads: []string{"queue"}, Faults: []string{"transfer"}, Length: time.Minute, Checkers: []string{"total"}, Anomaly: "aborted"},
+			Trial: Trial{Workloads: []string{"queue"}, Faults: []string{"transfer"}, Length: time.Minute, Checkers: []string{"total"}, Anomaly: checker.Aborted},
 		},
 		{
 			Name: "read-local", About: "a node serves reads from its local state, even if that state is stale",

@@ -1,6 +1,10 @@
 package mutants
 
-import "time"
+import (
+	"time"
+
+	"github.com/triagemq/triagemq/testing/chaos/checker"
+)
 
 // replicaMutants returns bugs that make replicas diverge, or leave state out of snapshots.
 func replicaMutants() []Mutant {
@@ -18,7 +22,7 @@ func replicaMutants() []Mutant {
 			Bug: []Edit{{"broker/internal/clock/step.go", "step < suspended+FarOff", "step > suspended"}},
 			Trial: Trial{
 				Workloads: []string{"delay", "expire", "stream", "schedule"}, Faults: []string{"all-clocks-ahead"},
-				Length: 20 * time.Second, Checkers: []string{"delay", "expire", "schedule"}, Anomaly: "early",
+				Length: 20 * time.Second, Checkers: []string{"delay", "expire", "schedule"}, Anomaly: checker.Early,
 			},
 		},
 		{

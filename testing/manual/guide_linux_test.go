@@ -52,6 +52,16 @@ func (g guide) inline(words string) string {
 	return ""
 }
 
+// fill replaces a placeholder in a command from the manual. It fails the test if the placeholder is
+// missing, because the command would otherwise run with the example's value.
+func fill(t *testing.T, command, placeholder, value string) string {
+	t.Helper()
+	if !strings.Contains(command, placeholder) {
+		t.Fatalf("this command does not contain the placeholder %q:\n%s", placeholder, command)
+	}
+	return strings.Replace(command, placeholder, value, 1)
+}
+
 // checkAllBlocksUsed fails the test for each code block that it did not use.
 func (g guide) checkAllBlocksUsed() {
 	g.t.Helper()

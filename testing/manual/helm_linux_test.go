@@ -35,7 +35,7 @@ func TestInstallHelm(t *testing.T) {
 
 	p.scaleRelease()
 	// Local volumes cannot be expanded, so only the StatefulSet is replaced.
-	p.do("kubectl delete statefulset triagemq --cascade=orphan; sed -i s/200Gi/400Gi/ values.yaml")
+	p.do("kubectl delete statefulset triagemq --cascade=orphan; sed -i s/200Gi/400Gi/ values.yaml; grep 400Gi values.yaml")
 	p.upgrade(3)
 
 	// All pods return with new addresses.

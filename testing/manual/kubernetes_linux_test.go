@@ -4,7 +4,6 @@ package manual
 
 import (
 	"net/url"
-	"strings"
 	"testing"
 )
 
@@ -62,7 +61,7 @@ func (p pods) deploy() {
 func (p pods) losePods() {
 	p.do(`admin vhost add chaos; service=$(kubectl get service triagemq-http --output jsonpath={.spec.clusterIP})`)
 	run := readGuide(p.t, "docs/chaos.md").block("lose-pod")
-	p.do("../triagemq/bin/" + strings.Replace(run, "secret@mq-0.example", url.PathEscape(password)+"@$service", 1) + " --duration 40s --workloads queue,once --seed 495224")
+	p.do("../triagemq/bin/" + fill(p.t, run, "secret@mq.example", url.PathEscape(password)+"@$service") + " --duration 40s --workloads queue,once --seed 495224")
 	p.healthy(3)
 }
 
@@ -81,7 +80,7 @@ func (p pods) scale() {
 // leave runs the guide's command in the pod that leaves. The end of the container can kill it,
 // so only the cluster's status shows that it has worked.
 func (p pods) leave(command, pod string) {
-	p.do(strings.Replace(command, "triagemq-4", pod, 1) + " || test $? = 137")
+	p.do(fill(p.t, command, "triagemq-4", pod) + " || test $? = 137")
 	p.until("status=$(admin cluster status --url http://triagemq-0.triagemq-nodes:15672) && ! grep " + pod + ` <<<"$status"`)
 }
 

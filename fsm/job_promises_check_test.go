@@ -176,7 +176,8 @@ func (s *scenario) isDuplicateOf(m, other *scenarioMessage) bool {
 	}
 	if q.cacheMillis != 0 {
 		// A window remembers only the IDs of messages that were published directly to its queue.
-		return other.firstQueue == q && s.nowMillis <= other.publishedMillis+q.cacheMillis
+		// A framework's retry bypasses deduplication, so it adds no ID.
+		return other.firstQueue == q && !other.isRetry && s.nowMillis <= other.publishedMillis+q.cacheMillis
 	}
 	return other.isExpected && other.queue == q
 }

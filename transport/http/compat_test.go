@@ -3,6 +3,7 @@ package http
 import (
 	"encoding/json"
 	"math"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -67,7 +68,7 @@ func TestNodeMemoryAddsUp(t *testing.T) {
 // TestQueueHeadStats checks the fields that describe the next message of a queue, and those of an
 // empty queue.
 func TestQueueHeadStats(t *testing.T) {
-	s, _ := startNode(t)
+	s, n := startNode(t)
 	publish := func(properties string) {
 		t.Helper()
 		s.runSteps(t, []step{{"POST", "exchanges/%2F/amq.default/publish", publishBody("q", properties, "a", "string"), 200, `{"routed":true}`}})
@@ -83,6 +84,10 @@ func TestQueueHeadStats(t *testing.T) {
 	s.runSteps(t, []step{{"GET", "queues/%2F/q", ``, 200, `"head_message_timestamp":1700000000`}})
 	publish(`{"priority":9}`)
 	s.runSteps(t, []step{{"GET", "queues", ``, 200, `"head_message_timestamp":null`}})
+	// The age is in whole milliseconds, and the requests above can take less than one.
+	for publishedMillis := n.ClusterMillis(); n.ClusterMillis() <= publishedMillis; {
+		runtime.Gosched()
+	}
 	if body := s.call("GET", "queues/%2F/q", "").Body.String(); strings.Contains(body, `"oldest_message_age":0.0,`) {
 		t.Errorf("queue = %s, want a nonzero oldest_message_age while a message waits", body)
 	}

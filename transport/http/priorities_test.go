@@ -2,6 +2,7 @@ package http
 
 import (
 	"encoding/json"
+	"regexp"
 	"testing"
 )
 
@@ -25,6 +26,9 @@ func TestPriorities(t *testing.T) {
 	body := s.call("GET", "queues/%2F/q/priorities", "").Body
 	if err := json.Unmarshal(body.Bytes(), &got); err != nil || len(got.Priorities) != 2 {
 		t.Fatalf("priorities = %s (%v), want two", body, err)
+	}
+	if ages := regexp.MustCompile(`"oldest_message_age":\d+\.\d`).FindAll(body.Bytes(), -1); len(ages) != 2 {
+		t.Errorf("priorities = %s, want a decimal point in both ages", body)
 	}
 	elapsed := float64(n.ClusterMillis()-startMillis+1) / 1000
 	for _, p := range got.Priorities {

@@ -84,12 +84,21 @@ func TestQueueHeadStats(t *testing.T) {
 	s.runSteps(t, []step{{"GET", "queues/%2F/q", ``, 200, `"head_message_timestamp":1700000000`}})
 	publish(`{"priority":9}`)
 	s.runSteps(t, []step{{"GET", "queues", ``, 200, `"head_message_timestamp":null`}})
-	// The age is in whole milliseconds, and the requests above can take less than one.
-	for publishedMillis := n.ClusterMillis(); n.ClusterMillis() <= publishedMillis; {
-		runtime.Gosched()
-	}
+	letMessagesAge(t, n)
 	if body := s.call("GET", "queues/%2F/q", "").Body.String(); strings.Contains(body, `"oldest_message_age":0.0,`) {
 		t.Errorf("queue = %s, want a nonzero oldest_message_age while a message waits", body)
+	}
+}
+
+// letMessagesAge waits until the cluster's clock advances. Ages are in whole milliseconds, and a
+// test's requests can take less than one.
+func letMessagesAge(t *testing.T, n *broker.Node) {
+	t.Helper()
+	deadline := time.Now().Add(10 * time.Second)
+	for publishedMillis := n.ClusterMillis(); n.ClusterMillis() <= publishedMillis; runtime.Gosched() {
+		if time.Now().After(deadline) {
+			t.Fatal("the cluster's clock has stopped")
+		}
 	}
 }
 

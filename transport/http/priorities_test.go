@@ -23,6 +23,7 @@ func TestPriorities(t *testing.T) {
 			Age *float64 `json:"oldest_message_age"`
 		}
 	}
+	letMessagesAge(t, n)
 	body := s.call("GET", "queues/%2F/q/priorities", "").Body
 	if err := json.Unmarshal(body.Bytes(), &got); err != nil || len(got.Priorities) != 2 {
 		t.Fatalf("priorities = %s (%v), want two", body, err)
@@ -32,8 +33,8 @@ func TestPriorities(t *testing.T) {
 	}
 	elapsed := float64(n.ClusterMillis()-startMillis+1) / 1000
 	for _, p := range got.Priorities {
-		if p.Age == nil || *p.Age < 0 || *p.Age > elapsed {
-			t.Errorf("priorities = %s, want ages from 0 to %v seconds", body, elapsed)
+		if p.Age == nil || *p.Age <= 0 || *p.Age > elapsed {
+			t.Errorf("priorities = %s, want ages above 0 and up to %v seconds", body, elapsed)
 		}
 	}
 }

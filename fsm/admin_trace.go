@@ -80,7 +80,7 @@ func (s *State) tracePublish(ch *channel, c *command.Publish, plan *publishPlan)
 	m := &plan.content
 	plan.queues, plan.full, plan.delay.exchanges = slices.Clone(plan.queues), slices.Clone(plan.full), slices.Clone(plan.delay.exchanges)
 	routed := content.Array{}
-	queues, _ := s.routeFrom(ch.session.vhost, plan.exchange, c.RoutingKey, plan.cc.keys, m.Properties)
+	queues := s.routeFrom(ch.session.vhost, plan.exchange, c.RoutingKey, plan.cc.keys, m.Properties, new(delayPlan))
 	for _, q := range queues {
 		routed = append(routed, q.name)
 	}
@@ -107,7 +107,7 @@ func (s *State) trace(ch *channel, key string, m *store.Content, extra content.F
 	x := ch.session.vhost.trace
 	key = key[:min(len(key), command.ShortStringBytesMax)]
 	properties := traceHeaders(ch, m, extra)
-	queues, _ := s.routeFrom(x.vhost, x, []byte(key), nil, properties)
+	queues := s.routeFrom(x.vhost, x, []byte(key), nil, properties, new(delayPlan))
 	traced := arrival{
 		cause: causeTrace, vhost: x.vhost, queues: queues, enqueueOptions: enqueueOptions{ttlMillis: noTTL},
 		content: store.Content{Exchange: []byte(TraceExchange), RoutingKey: []byte(key), Properties: properties, Body: m.Body},

@@ -155,7 +155,9 @@ func (s *State) assignTag(gen *generation, e store.Entry, ch *channel, consumer 
 // message before this delivery. Only the consumer's node calls it, so only that node reads the
 // content, which may be on disk.
 func (s *State) emitDelivery(ch *channel, q *queue, entry store.Entry, info *store.Info) {
-	e, m := &s.effect, s.store.Unchecked(info.Message)
+	e := &s.effect
+	var m store.Content
+	s.store.ReadUnchecked(info.Message, &m)
 	if !s.store.IsSound(info.Message) {
 		m = s.content(*info) // fetches an intact copy
 	}

@@ -113,7 +113,8 @@ func (s *State) planDelayedRelease(x *exchange, info *store.Info, cause arrivalC
 	if found.Copies {
 		keys = parseCC(m.Properties).keys
 	}
-	queues, delay := s.routeFrom(x.vhost, x, m.RoutingKey, keys, m.Properties)
+	var delay delayPlan
+	queues := s.routeFrom(x.vhost, x, m.RoutingKey, keys, m.Properties, &delay)
 	s.env.Charge(s.lastRouteCost() + s.streamCopyCost(queues, &m))
 	opts := enqueueOptions{priority: info.Priority, ttlMillis: ttlOf(&found), flags: flagsOf(info.ID), source: info.Message}
 	due := arrival{cause: cause, vhost: x.vhost, content: m, enqueueOptions: opts, queues: queues}

@@ -31,7 +31,7 @@ func (d *jobsDriver) hashedTo(key string, p content.Properties) string {
 	d.t.Helper()
 	v, properties := d.state.vhosts["/"], p.Append(nil)
 	cc := parseCC(properties).keys
-	queues, _ := d.state.routeFrom(v, v.exchanges["later"], []byte(key), cc, properties)
+	queues := d.state.routeFrom(v, v.exchanges["later"], []byte(key), cc, properties, new(delayPlan))
 	j := journey{state: d.state, forecaster: &forecaster{}, properties: properties}
 	if forecast := j.route(v, v.exchanges["later"], append([]string{key}, cc...)); len(queues) != 1 || !slices.Equal(forecast, queues) {
 		d.t.Fatalf("key %q is routed to %d queues and forecast for %d, want the same single queue", key, len(queues), len(forecast))

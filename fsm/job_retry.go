@@ -65,7 +65,7 @@ func isOwnRetry(s *State, ch *channel, c *scannedPublish, plan *publishPlan) boo
 // that is published with x-job-debounce-for is not marked, because enqueuing it again would then be
 // mistaken for a retry.
 func noteDebounceID(s *State, q *queue, a *arrival, e store.Entry) {
-	if s.env.Level >= feature.RetryCopies && !a.ownDebounce.On() && a.seriesIn(s, q).exists {
+	if s.env.Level >= feature.RetryCopies && !a.ownDebounce.On() && a.hasSeriesIn(s, q) {
 		q.newest().messages.SetNote(e, store.HasDebounceID, 1)
 	}
 }

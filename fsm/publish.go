@@ -6,7 +6,6 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
-	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // validatedPublish is the part of a publishPlan that stays valid until its transaction is executed.
@@ -152,7 +151,8 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 func (plan *publishPlan) describe(cause arrivalCause, v *vhost, c *command.Publish) {
 	plan.cause, plan.vhost, plan.published = cause, v, true
 	plan.dueTimes = arrivalDue{applies: true, ownMillis: plan.due.millis, isRelative: plan.due.relative}
-	plan.content = store.Content{Exchange: c.Exchange, RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
+	m := &plan.content // A literal would be built on the stack and then copied.
+	m.Exchange, m.RoutingKey, m.Properties, m.Body = c.Exchange, c.RoutingKey, c.Properties, c.Body
 	if plan.keys != nil {
 		plan.describeKeys()
 	}
@@ -168,7 +168,7 @@ func (plan *publishPlan) describe(cause arrivalCause, v *vhost, c *command.Publi
 
 // routePublish sets the destinations of a plan.
 func (s *State) routePublish(v *vhost, c *command.Publish, plan *publishPlan) {
-	plan.queues, plan.delay = s.routeFrom(v, plan.exchange, c.RoutingKey, plan.cc.keys, c.Properties)
+	plan.queues = s.routeFrom(v, plan.exchange, c.RoutingKey, plan.cc.keys, c.Properties, &plan.delay)
 	if plan.isCompletionJob && plan.hasLastingDestination() {
 		// A completion job must go to exactly one queue, so temporary queues are left out.
 		plan.queues = slices.DeleteFunc(slices.Clone(plan.queues), (*queue).isTemporary)

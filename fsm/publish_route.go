@@ -45,39 +45,41 @@ func (r *router) init() {
 }
 
 // routeFrom routes a message from the exchange x, where nil is the default exchange. It returns the
-// destination queues and the delayed exchanges that keep the message. ccKeys are additional routing
-// keys. The results are valid until the next call.
-func (s *State) routeFrom(v *vhost, x *exchange, key []byte, ccKeys []string, properties []byte) ([]*queue, delayPlan) {
+// destination queues, and sets delays to the delayed exchanges that keep the message. ccKeys are
+// additional routing keys. The results are valid until the next call.
+func (s *State) routeFrom(v *vhost, x *exchange, key []byte, ccKeys []string, properties []byte, delays *delayPlan) (queues []*queue) {
 	r := &s.router
+	*delays = delayPlan{} // Returning it would add two copies to every publish.
 	if len(ccKeys) > 0 {
 		r.keys = append(append(r.keys[:0], string(key)), ccKeys...)
-		queues, delays, _ := r.traverse(s, v, x, properties)
+		queues, *delays, _ = r.traverse(s, v, x, properties)
 		s.env.Work += r.steps
-		return queues, delays
+		return queues
 	}
 	if x == nil {
 		r.steps = 0
-		return s.routeDefault(v, key), delayPlan{}
+		return s.routeDefault(v, key)
 	}
 	// This conversion does not allocate.
 	if known, ok := r.cache[routeKey{x.serial, string(key)}]; ok {
 		if r.steps = known.steps; known.steps > freeRouteSteps {
 			s.chargeRoute(routeKey{x.serial, string(key)}, known.steps)
 		}
-		return known.queues, delayPlan{}
+		return known.queues
 	}
 	k := string(key)
 	r.keys = append(r.keys[:0], k)
-	queues, delays, byKeyAlone := r.traverse(s, v, x, properties)
+	var byKeyAlone bool
+	queues, *delays, byKeyAlone = r.traverse(s, v, x, properties)
 	switch {
 	case !byKeyAlone:
 		s.env.Work += r.steps
-		return queues, delays
+		return queues
 	case r.steps > freeRouteSteps:
 		s.chargeRoute(routeKey{x.serial, k}, r.steps)
 	}
 	r.cacheRoute(routeKey{x.serial, k}, queues)
-	return queues, delays
+	return queues
 }
 
 // routeDefault routes through the default exchange, to which every queue is bound by its name.

@@ -83,7 +83,7 @@ func (s *State) planDeadLetter(q *queue, info *store.Info, cause deathCause) (d 
 		if q.args.DeadKeySet {
 			d.content.RoutingKey = []byte(q.args.DeadKey)
 		}
-		d.queues, d.delay = s.routeFrom(q.vhost, x, d.content.RoutingKey, cc.keys, properties)
+		d.queues = s.routeFrom(q.vhost, x, d.content.RoutingKey, cc.keys, properties, &d.delay)
 		d.cost += s.lastRouteCost() + s.streamCopyCost(d.queues, &m)
 		d.toDeadQueue = x == nil && namesDeadQueue(d.content.RoutingKey, cc.keys)
 	} else {

@@ -72,22 +72,20 @@ func debounceKey(s *State, q *queue, a *arrival) (key jobkey.Key, ok bool) {
 	if !a.debounceIn(q).On() || !a.published && !isDue || a.links.link&linkCompletes != 0 {
 		return key, false
 	}
-	series := a.seriesIn(s, q)
-	return jobkey.Key{Queue: q.serial, Hash: series.hash}, series.exists
+	ok = a.hasSeriesIn(s, q)
+	return jobkey.Key{Queue: q.serial, Hash: a.series.hash}, ok
 }
 
-// seriesIn returns an arrival's x-debounce-id, unless the queue's virtual host ignores that header.
-func (a *arrival) seriesIn(s *State, q *queue) arrivalSeries {
+// hasSeriesIn reports whether an arrival has an x-debounce-id that the queue's virtual host does
+// not ignore. It fills in a.series.
+func (a *arrival) hasSeriesIn(s *State, q *queue) bool {
 	// Nearly every message comes here, and the search is much faster than parsing its headers.
 	if !a.series.isRead && bytes.Contains(a.content.Properties, []byte(content.HeaderDebounceID)) {
 		id, _ := nameHeader(headersOf(a.content.Properties), content.HeaderDebounceID)
 		a.series = arrivalSeries{exists: len(id) > 0, hash: hashID(id)}
 	}
 	a.series.isRead = true
-	if a.series.exists && q.vhost.hasPlainHeaders(s.env.Level) {
-		return arrivalSeries{}
-	}
-	return a.series
+	return a.series.exists && !q.vhost.hasPlainHeaders(s.env.Level)
 }
 
 // debounceIn returns the settings with which an arrival is debounced in a queue.

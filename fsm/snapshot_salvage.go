@@ -142,7 +142,8 @@ func (s *State) generationsFor(v *vhost, c *store.Content) (generations []*gener
 	} else if x == nil {
 		return nil
 	}
-	queues, w := s.routeFrom(v, x, c.RoutingKey, parseCC(c.Properties).keys, c.Properties)
+	var w delayPlan
+	queues := s.routeFrom(v, x, c.RoutingKey, parseCC(c.Properties).keys, c.Properties, &w)
 	for _, q := range queues {
 		if q.stream == nil { // a stream has its own copy
 			generations = append(generations, q.newest())

@@ -58,21 +58,20 @@ func (r *messageRecord) storedCRC() uint32 {
 	return r.crc
 }
 
-// parts splits head into its three parts, and returns them together with body.
-func (r *messageRecord) parts(head, body []byte) Content {
+// fillParts sets c to the three parts of head, and to body.
+func (r *messageRecord) fillParts(c *Content, head, body []byte) {
 	key := int(r.exchangeBytes)
 	properties := key + int(r.keyBytes)
-	return Content{
-		Exchange:   head[:key:key],
-		RoutingKey: head[key:properties:properties],
-		Properties: head[properties:len(head):len(head)],
-		Body:       body,
-	}
+	c.Exchange = head[:key:key]
+	c.RoutingKey = head[key:properties:properties]
+	c.Properties = head[properties:len(head):len(head)]
+	c.Body = body
 }
 
 // split splits a complete content into its parts.
-func (r *messageRecord) split(b []byte) Content {
-	return r.parts(b[:r.headBytes()], b[r.headBytes():])
+func (r *messageRecord) split(b []byte) (c Content) {
+	r.fillParts(&c, b[:r.headBytes()], b[r.headBytes():])
+	return c
 }
 
 // matches reports whether head and body match the message's checksum.
@@ -91,17 +90,18 @@ func (s *Store) Put(c Content) Message { return s.Share(0, c) }
 // from is 0 for Put.
 func (s *Store) Observe(f func(m, from Message)) { s.observer = f }
 
-func (s *Store) put(c Content) Message {
+func (s *Store) put(c *Content) Message {
 	r := recordOf(c)
 	m, b := s.reserve(&r)
+	stored := s.messages.mut(uint32(m))
+	*stored = r
 	piecewise.Copy(b[c.copyHead(b):], c.Body)
-	r.crc = crc32c.Sum(b)
-	*s.messages.mut(uint32(m)) = r
+	stored.crc = crc32c.Sum(b)
 	return m
 }
 
 // recordOf returns the record for a new content, without its location and checksum.
-func recordOf(c Content) messageRecord {
+func recordOf(c *Content) messageRecord {
 	if len(c.Exchange) > 255 || len(c.RoutingKey) > 255 {
 		panic("store: an exchange name or routing key of more than 255 bytes")
 	}
@@ -169,9 +169,15 @@ func (s *Store) InFile(m Message) bool {
 
 // Unchecked is like Content but skips the checksum, which would take a third of the time of a
 // search through many messages. Its result must not be stored or sent to a client.
-func (s *Store) Unchecked(m Message) Content {
+func (s *Store) Unchecked(m Message) (c Content) {
+	s.ReadUnchecked(m, &c)
+	return c
+}
+
+// ReadUnchecked is like Unchecked, but fills in c to avoid a copy on hot paths.
+func (s *Store) ReadUnchecked(m Message, c *Content) {
 	r, head, body := s.content(m)
-	return r.parts(head, body)
+	r.fillParts(c, head, body)
 }
 
 // content returns the record, the head and the body of a live message.

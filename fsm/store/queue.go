@@ -134,11 +134,10 @@ func (q *Queue) newEntry(m Message, id ID, p *Placement) (Entry, *entryRecord) {
 	q.last, q.pushed = id, true
 	e := Entry(s.entries.alloc())
 	r := s.entries.mut(uint32(e))
-	*r = entryRecord{
-		index: id.Index, ordinal: id.Ordinal,
-		message: m, bodyBytes: message.bodyBytes,
-		queue: q.slot, priority: p.Priority, expires: p.ExpiresMillis,
-	}
+	*r = entryRecord{} // A literal with the fields would be built on the stack and then copied.
+	r.index, r.ordinal = id.Index, id.Ordinal
+	r.message, r.bodyBytes = m, message.bodyBytes
+	r.queue, r.priority, r.expires = q.slot, p.Priority, p.ExpiresMillis
 	s.digest.Add(entryDigest(q.serial, r, message))
 	q.addUsage(message)
 	return e, r

@@ -142,7 +142,7 @@ func (l *loader) rebuildMessages(split Splitter) (duplicates []foundContent) {
 			}
 			continue
 		}
-		r := recordOf(f.Content)
+		r := recordOf(&f.Content)
 		r.refs, r.put, r.chunk, r.offset, r.crc = 0, false, f.chunk, f.offset, crc32c.Sum(f.stored)
 		s.messages.claim(f.slot)
 		l.addMessage(f.slot, r)

@@ -34,14 +34,14 @@ const (
 // returned. If from is 0, Share always copies. A Store with shared bodies is saved as stream
 // version 3.
 func (s *Store) Share(from Message, c Content) Message {
-	m := s.share(from, c)
+	m := s.share(from, &c)
 	if s.observer != nil {
 		s.observer(m, from)
 	}
 	return m
 }
 
-func (s *Store) share(from Message, c Content) Message {
+func (s *Store) share(from Message, c *Content) Message {
 	if from == 0 || len(c.Body) < minSharedBodyBytes {
 		return s.put(c)
 	}

@@ -115,8 +115,10 @@ func (s *State) settleTags(ch *channel, req *settleRequest) {
 		},
 		{
 			Name: "priority-inverted", About: "low-priority messages are delivered first",
-			Bug:   []Edit{{"fsm/admission_enqueue.go", "q.args.ClampPriority(a.priority)", "q.args.ClampPriority(255 - a.priority)"}},
-			Trial: Trial{Workloads: []string{"queue"}, Faults: []string{"kill-all"}, Length: time.Minute, Checkers: []string{"priority"}},
+			Bug: []Edit{{"fsm/admission_enqueue.go", "q.args.ClampPriority(a.priority)", "q.args.ClampPriority(255 - a.priority)"}},
+			// Priorities matter only in a backlog, which is rare with a large prefetch.
+			Stage: []Edit{{"fsm/consumer.go", "ch.prefetchEach = c.Count", "ch.prefetchEach = min(c.Count, 4)"}},
+			Trial: Trial{Workloads: []string{"queue"}, Length: 5 * time.Second, Checkers: []string{"priority"}},
 		},
 	}
 }

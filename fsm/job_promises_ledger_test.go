@@ -74,6 +74,7 @@ type scenarioBatch struct {
 	members    []*scenarioJob // those that were confirmed before it ended
 	completion *scenarioJob
 	isCanceled bool
+	isDetached bool // its completion job was gone when its outer batch was canceled
 	outcome    BatchOutcome
 }
 
@@ -82,8 +83,8 @@ func (b *scenarioBatch) wasCanceled() bool {
 	if b == nil {
 		return false
 	}
-	// An outer batch no longer reaches a batch that has released its completion job.
-	isInner := b.completion != nil && (b.outcome == BatchNotEnded || b.outcome == BatchAbandoned)
+	// An outer batch no longer reaches a batch that has released or lost its completion job.
+	isInner := b.completion != nil && !b.isDetached && (b.outcome == BatchNotEnded || b.outcome == BatchAbandoned)
 	return b.isCanceled || isInner && b.completion.batch.wasCanceled()
 }
 

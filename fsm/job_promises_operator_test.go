@@ -186,6 +186,7 @@ func (s *scenario) cancelBatch(b *scenarioBatch) {
 		return
 	}
 	s.note("an operator cancels %s", b.name)
+	s.detachInnerBatches(b)
 	b.isCanceled = true
 	for _, m := range s.published {
 		m.isRestart = m.isRestart && m.job.batch != b
@@ -199,6 +200,20 @@ func (s *scenario) cancelBatch(b *scenarioBatch) {
 			if inner := found.Awaits.Serial; inner != 0 && s.level >= feature.LastingCancellation {
 				serials = append(serials, inner)
 			}
+		}
+	}
+}
+
+// detachInnerBatches marks the inner batches that a cancellation will not reach, because their
+// completion jobs have been removed.
+func (s *scenario) detachInnerBatches(outer *scenarioBatch) {
+	for _, b := range s.batches {
+		if b.completion == nil || b.completion.batch != outer || b.wasCanceled() {
+			continue
+		}
+		b.isDetached = !slices.ContainsFunc(s.published, func(m *scenarioMessage) bool { return m.job == b.completion && m.isExpected })
+		if !b.isDetached {
+			s.detachInnerBatches(b)
 		}
 	}
 }

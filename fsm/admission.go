@@ -106,14 +106,16 @@ type arrivalKeys struct {
 	unique      *uniqueKey         // nil if it has none
 	ownDebounce arguments.Debounce // takes the place of its queues' settings
 	hasRequest  bool               // it has an idempotency key
+	addsRequest bool               // that key needs room, because the message has a destination
 }
 
 // dedupRequest is the deduplication ID of a publish. It is the zero value if neither the exchange
 // nor a queue deduplicates.
 type dedupRequest struct {
-	on       bool
-	id       dedupID
-	exchange *exchange // nil unless the exchange deduplicates
+	on         bool
+	isReturned bool // the message goes back to its publisher, so no window stores its ID
+	id         dedupID
+	exchange   *exchange // nil unless the exchange deduplicates
 }
 
 // admittedEarlier adds up the messages of a command that have been admitted, so that the limits

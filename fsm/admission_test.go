@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // TestAdmission sends one message through every way in, to every kind of destination, under every
@@ -186,6 +187,30 @@ func checkAdmissionRow(t *testing.T, way admissionWay, places []placeKind, outco
 		} else if got == outcomePostponed && !c.arrivesAfterRelief() {
 			t.Errorf("%s to %v under %s: the message did not arrive afterward", way.name, places, condition.name)
 		}
+	}
+}
+
+func TestReturnedMessageNeedsNoRoomInTheCacheOfItsExchange(t *testing.T) {
+	for level, want := range map[uint32]Code{feature.Level6: ResourceError, feature.ReturnsNeedNoRoom: OK} {
+		d := newLevel6Driver(t)
+		d.applyItems(command.AppendFeatureLevel(nil, level))
+		cache := table(argDeduplication, true, argCacheTTL, int32(1000), argCacheSize, int32(1))
+		d.apply(&command.DeclareExchange{Ref: driverChannel, Name: "x", Type: "fanout", Arguments: cache.Append(nil)})
+		publish := func(id string, isMandatory bool) *command.Publish {
+			p := askingForConfirm(throughExchange("x", publishWithID("", id)))
+			p.Mandatory = isMandatory
+			return p
+		}
+		d.wantAnswer(publish("1", false), OK, "")
+		d.wantAnswer(publish("2", false), ResourceError, "x-cache-size of 1")
+		d.wantAnswer(publish("2", true), want, "")
+		if isReturned := d.count(Returned) == 1; isReturned != (want == OK) {
+			t.Errorf("level %d: effects = %+v, want either a return or a nack", level, d.effects)
+		}
+
+		d.declare("q", nil)
+		d.apply(&command.Bind{Ref: driverChannel, Source: "x", Destination: "q"})
+		d.wantAnswer(publish("2", true), ResourceError, "x-cache-size of 1")
 	}
 }
 

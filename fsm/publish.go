@@ -131,6 +131,7 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 	if plan.isRepeated {
 		return nil
 	}
+	plan.dedup.isReturned = plan.routed == 0 && c.Mandatory && s.env.Level >= feature.ReturnsNeedNoRoom
 	if !s.admit(&plan.arrival) {
 		s.reportLimit(v, &plan.content, 1, plan.refusal)
 		return plan.refuse(&c.Publish, plan.refusal.Code, plan.refusal.Text)

@@ -157,6 +157,7 @@ func (k *jobKeys) routeFault(plan *publishPlan) string {
 // describeKeys passes the keys of a publish to its arrival.
 func (plan *publishPlan) describeKeys() {
 	plan.ownDebounce, plan.hasRequest = plan.keys.debounce, plan.keys.idempotency != nil
+	plan.addsRequest = plan.hasRequest && plan.routed > 0
 	if plan.keys.unique != nil {
 		plan.unique = newUniqueKey(plan.keys.unique, plan.content.Properties)
 	}
@@ -172,7 +173,7 @@ func checkRoomForKeys(s *State, a *arrival) *refusal {
 	if a.unique != nil {
 		keys.unique += len(a.queues)
 	}
-	if a.hasRequest {
+	if a.addsRequest {
 		keys.requests++
 	}
 	if a.earlier != nil {
@@ -188,4 +189,4 @@ func checkRoomForKeys(s *State, a *arrival) *refusal {
 type keyCounts struct{ requests, unique int }
 
 // hasKeys reports whether an arrival has a key that the virtual host must remember.
-func (a *arrival) hasKeys() bool { return a.unique != nil || a.hasRequest }
+func (a *arrival) hasKeys() bool { return a.unique != nil || a.addsRequest }

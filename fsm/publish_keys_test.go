@@ -284,6 +284,37 @@ func TestCrowdedWindowForgetsOnlyKeysOlderThanAMinute(t *testing.T) {
 	d.wantQueue("q", "a, b, c, forgotten")
 }
 
+func TestUnroutableMessageNeedsNoRoomForItsIdempotencyKey(t *testing.T) {
+	unroutable := func() *command.Publish { return addressedTo("missing", keyedJob("lost", "2")) }
+	d := newKeysDriver(t)
+	d.state.limits.requests = 2
+	d.apply(keyedJob("a", "1"))
+	d.expectCode(&command.TryTx{Ref: driverChannel, Commands: txOf(unroutable(), keyedJob("b", "3"))}, OK, "")
+	d.wantQueue("q", "a, b")
+
+	mandatory := askingForConfirm(unroutable())
+	mandatory.Mandatory = true
+	d.wantAnswer(mandatory, OK, "")
+	if d.count(Returned) != 1 {
+		t.Errorf("effects = %+v, want the message to be returned", d.effects)
+	}
+}
+
+func TestIdempotencyKeyForADeadQueueThatItsTransactionCreates(t *testing.T) {
+	d := newKeysDriver(t)
+	d.state.limits.requests = 1
+	d.apply(keyedJob("a", "1"), getFrom("q"))
+	reject := &command.NackBecause{Ref: driverChannel, Tag: 1, Reason: "broken"}
+	keyed := func(id string) *command.Publish { return addressedTo(DeadQueue, keyedJob(id, "2")) }
+	tx := &command.TryTx{Ref: driverChannel, Commands: txOf(reject, keyed("b"), keyed("repeated"))}
+	d.expectCode(tx, PreconditionFailed, "too many idempotency keys")
+
+	d.state.limits.requests = 2
+	d.expectCode(tx, OK, "")
+	d.apply(keyed("repeated later"))
+	d.wantQueue(DeadQueue, "a, b")
+}
+
 func TestIdempotencyKeysCountTowardTheQuota(t *testing.T) {
 	const reserveKeys = 64 << 10 / dedupIDBytes
 	d := newKeysDriver(t)

@@ -186,6 +186,9 @@ func (s *State) rerouteTxPublish(ch *channel, c *command.Publish, plan *publishP
 		return
 	}
 	s.routePublish(v, c, plan)
-	plan.isRepeated = plan.isRepeated || plan.hasRequest && hasRequest(s, v, plan.requestID)
+	if plan.hasRequest { // The ID changes if an earlier command has created DeadQueue.
+		plan.requestID = requestIDOf(v, plan.exchange, c.RoutingKey, plan.keys.idempotency)
+		plan.isRepeated = plan.isRepeated || hasRequest(s, v, plan.requestID)
+	}
 	s.admit(&plan.arrival)
 }

@@ -154,7 +154,8 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 	if plan.duplicateID && !o.doubtsKeys || isRepeated || !taken {
 		return nil
 	}
-	if plan.hasRequest && plan.routed > 0 && !o.doubtsKeys {
+	plan.addsRequest = plan.addsRequest || plan.hasRequest && o.reachesDeadQueue(v, c, plan)
+	if plan.addsRequest && !o.doubtsKeys {
 		putLazily(&o.requests, plan.requestID, true)
 	}
 	plan.overlay, plan.earlier = o, &o.earlier

@@ -30,3 +30,7 @@ const (
 
 // IndexedIDs makes the work of looking up a deduplication ID or an idempotency key constant.
 const IndexedIDs = Level7
+
+// ReturnsNeedNoRoom returns an unroutable mandatory message even if its exchange has no room for
+// its deduplication ID, as a transaction always has.
+const ReturnsNeedNoRoom = Level7

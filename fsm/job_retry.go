@@ -56,8 +56,10 @@ func isOwnRetry(s *State, ch *channel, c *scannedPublish, plan *publishPlan) boo
 		return false
 	}
 	plan.vhost, plan.content = ch.session.vhost, store.Content{RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
-	from, isCopy := chooseOriginal(s, findOriginals(s, ch, plan, &c.found, false))
-	return isCopy && !from.isTask && from.isOwn // Celery declares its retries.
+	// If the job runs more than once, it does not matter which run the copy continues.
+	return slices.ContainsFunc(findOriginals(s, ch, plan, &c.found, false), func(o original) bool {
+		return o.isOwn && !o.isTask // Celery declares its retries.
+	})
 }
 
 // noteDebounceID marks an arriving job with a debounce ID, so that it is watched while it runs. Its

@@ -212,6 +212,15 @@ func TestOnlyTheChannelThatRunsAJobRetriesItDespiteDeduplication(t *testing.T) {
 	d.requireCounts("q", 1, 0)
 }
 
+func TestRetryOfAJobThatRunsTwiceIsNotADuplicate(t *testing.T) {
+	d := newNewestBatchDriver(t, argDeduplication, true)
+	job := jobWithHeaders("q", "a", content.HeaderDeduplication, "same")
+	d.apply(job, jobWithHeaders("q", "a"), getFrom("q"), getFrom("q"))
+	d.requireCounts("q", 0, 2)
+	d.apply(job, ackAll())
+	d.requireCounts("q", 1, 0)
+}
+
 func TestMemberWithoutAnIDFailsInAnErrorQueue(t *testing.T) {
 	d := newNewestBatchDriver(t)
 	member := func(queue string) command.Command { return publishWithHeaders(queue, table(content.HeaderBatch, "b")) }

@@ -267,6 +267,22 @@ func TestDuplicatesAreRecordedWithTheirKeys(t *testing.T) {
 	}
 }
 
+func TestRepeatedRequestInATransactionIsRecorded(t *testing.T) {
+	cache := table(argDeduplication, true, argCacheTTL, int32(1000))
+	for name, job := range map[string]*command.Publish{
+		"with a unique key":       keyedJob("a", "7", content.HeaderUniqueKey, "8"),
+		"with a deduplication ID": throughExchange("x", keyedJob("a", "7", content.HeaderDeduplication, "8")),
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newJobDriverAt(t, feature.JobKeys, nil)
+			d.apply(&command.DeclareExchange{Ref: driverChannel, Name: "x", Type: "fanout", Arguments: cache.Append(nil)},
+				&command.Bind{Ref: driverChannel, Source: "x", Destination: "q"})
+			d.apply(job, committing(job))
+			d.wantEvents("q a duplicate idempotency_key: 7")
+		})
+	}
+}
+
 func TestCrowdedWindowForgetsOnlyKeysOlderThanAMinute(t *testing.T) {
 	d := newKeysDriver(t)
 	d.state.limits.requests = 2

@@ -179,16 +179,18 @@ func (s *State) rerouteTxPublish(ch *channel, c *command.Publish, plan *publishP
 		plan.duplicateSequence = plan.duplicateSequence || p.status(&plan.sequence) == sequenceApplied
 	}
 	plan.describe(causeCommit, v, c)
-	if x := plan.dedup.exchange; s.checksIDsAt(x) {
+	if plan.hasRequest { // The ID changes if an earlier command has created DeadQueue.
+		plan.requestID = requestIDOf(v, plan.exchange, c.RoutingKey, plan.keys.idempotency)
+		plan.isRepeated = plan.isRepeated || hasRequest(s, v, plan.requestID)
+	}
+	if x := plan.dedup.exchange; s.checksIDsAt(x) && !plan.isRepeated {
 		plan.duplicateID = x.ids.isDuplicate(s, plan.id)
 	}
 	if plan.duplicateSequence || plan.duplicateID {
 		return
 	}
 	s.routePublish(v, c, plan)
-	if plan.hasRequest { // The ID changes if an earlier command has created DeadQueue.
-		plan.requestID = requestIDOf(v, plan.exchange, c.RoutingKey, plan.keys.idempotency)
-		plan.isRepeated = plan.isRepeated || hasRequest(s, v, plan.requestID)
+	if !plan.isRepeated { // A repeated request is recorded in all of its queues.
+		s.admit(&plan.arrival)
 	}
-	s.admit(&plan.arrival)
 }

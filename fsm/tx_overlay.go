@@ -154,7 +154,10 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 	if plan.duplicateID && !o.doubtsKeys || isRepeated || !taken {
 		return nil
 	}
-	plan.addsRequest = plan.addsRequest || plan.hasRequest && o.reachesDeadQueue(v, c, plan)
+	if o.state.env.Level >= feature.QuotaCoversNewDeadQueue && o.reachesDeadQueue(v, c, plan) {
+		plan.addsRequest = plan.hasRequest
+		o.earlier.usage.Add(plan.content.Usage())
+	}
 	if plan.addsRequest && !o.doubtsKeys {
 		putLazily(&o.requests, plan.requestID, true)
 	}

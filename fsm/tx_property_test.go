@@ -18,7 +18,8 @@ import (
 // These tests compare a transaction with its commands applied one by one. Each single command is
 // validated against the state that the earlier ones really left, and deliveries and drops happen
 // after the last one. Either both are refused and the transaction has changed nothing, or both
-// produce the same state.
+// produce the same state. The fields of txCheck name the cases in which a transaction has its own
+// rules.
 
 // transactionSeeds can be raised for a longer run:
 //
@@ -79,6 +80,7 @@ func compareTransactions(t fataler, seed uint64, level uint32) (accepted, refuse
 			if x == nil {
 				continue
 			}
+			x.text += fmt.Sprintf("(seed %d) ", seed)
 			history = append(history, "transaction: "+x.text)
 			if x.run() {
 				accepted++
@@ -98,9 +100,16 @@ type txCheck struct {
 	ref      command.Ref
 	commands [][]byte
 	text     string
+
+	// settles is set if it has acks or nacks. The storage quotas then apply to its net change.
+	settles bool
+	// doubtsKeys is set if a cancellation may drop a publish. Duplicates then count toward limits.
+	doubtsKeys bool
 }
 
-// newTxCheck draws a transaction. It returns nil if the drawn channel is not open.
+// newTxCheck draws a transaction. It returns nil if the drawn channel is not open, or if the
+// transaction settles a job before it publishes the job's retry, which changes the order of its
+// commands (see tx_retry.go).
 func newTxCheck(t fataler, g *entryGenerator, r *testReplica) *txCheck {
 	ref := g.ref(r.local)
 	o := r.state.origins[r.local.Node]
@@ -115,6 +124,12 @@ func newTxCheck(t fataler, g *entryGenerator, r *testReplica) *txCheck {
 		tx = c.Commands
 	}
 	x := &txCheck{t: t, replica: r, ref: ref}
+	s := x.clone().state
+	ch := s.origins[r.local.Node].channel(ref)
+	overlay := s.newTxOverlay(ch, false, txRulesExact)
+	overlay.validate(tx)
+	x.doubtsKeys = overlay.doubtsKeys
+	retried := findRetriedJobs(s, ch, tx)
 	for len(tx) > 0 {
 		var c []byte
 		c, tx, _ = command.Next(tx)
@@ -125,6 +140,12 @@ func newTxCheck(t fataler, g *entryGenerator, r *testReplica) *txCheck {
 			t.Fatalf("decoding a generated command: %v", err)
 		}
 		x.text += fmt.Sprintf("%T%+v ", encoded, encoded)
+		if kind != command.KindPublish && kind != command.KindCommitOffset {
+			x.settles = true
+			if request := s.decodeSettleRequest(kind, ref, payload); retried.tags[request.tag] && !request.multiple {
+				return nil
+			}
+		}
 	}
 	return x
 }
@@ -136,6 +157,9 @@ func (x *txCheck) run() (accepted bool) {
 	mandatory := x.oneByOne(true)
 	whole := bytes.Join(x.commands, nil)
 	tried := x.apply((&command.TryTx{Ref: x.ref, Commands: whole}).Append(nil))
+	if x.refusesByItsOwnRules(tried) {
+		mandatory = nil
+	}
 	if tried.accepted(command.KindTryTx) != (mandatory != nil) {
 		x.t.Fatalf("the commands %sapplied one by one have accepted = %v, but TryTx disagrees, with the effects\n%s", x.text, mandatory != nil, strings.Join(tried.effects, "\n"))
 	}
@@ -146,6 +170,9 @@ func (x *txCheck) run() (accepted bool) {
 	}
 	each := x.oneByOne(false)
 	tx := x.apply((&command.Tx{Ref: x.ref, Commands: whole}).Append(nil))
+	if x.refusesByItsOwnRules(tx) {
+		each = nil
+	}
 	if tx.accepted(command.KindTx) != (each != nil) {
 		x.t.Fatalf("the commands %sapplied one by one have accepted = %v, but Tx disagrees, with the effects\n%s", x.text, each != nil, strings.Join(tx.effects, "\n"))
 	}
@@ -157,11 +184,19 @@ func (x *txCheck) run() (accepted bool) {
 	return true
 }
 
+// refusesByItsOwnRules reports whether a replica has refused the transaction because of a limit
+// that its single commands may meet.
+func (x *txCheck) refusesByItsOwnRules(r *testReplica) bool {
+	effects := strings.Join(r.effects, "\n")
+	exceedsStorage := strings.Contains(effects, "and cannot take")
+	return x.settles && exceedsStorage || x.doubtsKeys && (exceedsStorage || strings.Contains(effects, "Text:too many "))
+}
+
 // same fails the test if the replicas a and b have different states. what describes the transaction
 // that was applied to a.
 func (x *txCheck) same(what string, a, b *testReplica) {
 	if !bytes.Equal(snapshotBytes(x.t, a.state), snapshotBytes(x.t, b.state)) || a.state.hash() != b.state.hash() {
-		x.t.Fatalf("%s left a different state than expected; its effects are\n%s\nand those of the reference are\n%s", what, strings.Join(a.effects, "\n"), strings.Join(b.effects, "\n"))
+		x.t.Fatalf("%s left a different state than expected; its commands are %s\nits effects are\n%s\nand those of the reference are\n%s", what, x.text, strings.Join(a.effects, "\n"), strings.Join(b.effects, "\n"))
 	}
 }
 
@@ -224,7 +259,7 @@ func (x *txCheck) oneByOne(requireRoute bool) *testReplica {
 			var p scannedPublish
 			s.checkDecoded(p.Decode(ref, payload))
 			p.Confirm = 1 // so that a full queue causes a nack
-			d, r := s.validatePublish(ch, &p)
+			d, r := x.validatePublish(s, ch, &p)
 			// A completion job needs a queue that existed before the transaction. An earlier nack
 			// may have created the dead-letter queue since then.
 			targetsNewQueue := !hadDeadQueue && len(p.Exchange) == 0 && string(p.RoutingKey) == DeadQueue
@@ -255,6 +290,16 @@ func (x *txCheck) oneByOne(requireRoute bool) *testReplica {
 		s.timeIndex.record(index, s.env.NowMillis)
 	}
 	return r
+}
+
+// validatePublish validates a single publish. It ignores the storage quotas if the transaction can
+// free storage.
+func (x *txCheck) validatePublish(s *State, ch *channel, p *scannedPublish) (*publishPlan, *refusal) {
+	if v := ch.session.vhost; x.settles {
+		defer func(kept Quotas) { v.quotas = kept }(v.quotas)
+		v.quotas.Bytes, v.quotas.Messages = command.NoLimit, command.NoLimit
+	}
+	return s.validatePublish(ch, p)
 }
 
 // isLateAck reports whether a command acknowledges a delivery that was taken from its worker, in a

@@ -143,6 +143,15 @@ func TestTransactionCountsTheDebouncedJobsThatItReplaces(t *testing.T) {
 	}
 }
 
+func TestQuotaCoversADeadQueueThatItsTransactionCreates(t *testing.T) {
+	for level, want := range map[uint32]Code{feature.Level6: OK, feature.QuotaCoversNewDeadQueue: QuotaExceeded} {
+		d := newTxDriver(t, level, nil)
+		d.setQuota(command.QuotaMessages, 1)
+		reject := &command.NackBecause{Ref: driverChannel, Tag: 1, Reason: "broken"}
+		d.expectCode(trying(reject, publishTo(DeadQueue, 0, "job")), want, "")
+	}
+}
+
 func TestTransactionAtTheQuotaCanAckAJobOfADeletedQueue(t *testing.T) {
 	d := newTxDriver(t, feature.Level5, nil)
 	d.declare("next", nil)

@@ -34,3 +34,7 @@ const IndexedIDs = Level7
 // ReturnsNeedNoRoom returns an unroutable mandatory message even if its exchange has no room for
 // its deduplication ID, as a transaction always has.
 const ReturnsNeedNoRoom = Level7
+
+// QuotaCoversNewDeadQueue counts the messages that a transaction publishes to the default
+// dead-letter queue toward the quotas, even if that transaction creates the queue.
+const QuotaCoversNewDeadQueue = Level7

@@ -57,6 +57,9 @@ func newPromiseRun(t *testing.T, seed uint64) *promiseRun {
 		ordered: seed%2 == 0, concurrency: pickFrom(random, 1, 2, 3), stepMillis: pickFrom[int64](random, 0, 100, 700),
 		acked: map[int]bool{}, holders: map[int]promiseDelivery{}, deliveries: map[string][]int64{},
 	}
+	if r.stepMillis != 0 {
+		r.applyItems(command.AppendFeatureLevel(nil, feature.RatesFindCandidates))
+	}
 	arguments := deadLettersTo("dead", "x-key-from", "header:k", "x-key-ordered", r.ordered, "x-key-concurrency", int64(r.concurrency),
 		argDeliveryLimit, pickFrom[int64](random, 0, 1, 3), argConsumerTimeout, int64(4000), argMessageTTL, pickFrom[int64](random, 9000, arguments.ExpiryMillisMax),
 		argDelayedRetry, pickFrom(random, "disabled", "all"), argDelayedRetryMin, int64(130))

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/triagemq/triagemq/fsm/arguments"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -149,10 +150,15 @@ func (s *State) wake(q *queue) {
 		}
 		woken += keyCost + max(keys.Deliverable()-before-1, 0) // a key may deliver a whole burst
 	}
-	if woken > 0 {
-		s.env.Budget -= woken
+	s.env.Budget -= woken
+	// Any change to a key opens it if its rate allows that, even before its wake-up.
+	if woken > 0 || q.mayHaveKeyRates() && s.env.Level >= feature.RatesFindCandidates {
 		s.searchIfCandidates(q)
 	}
+}
+
+func (q *queue) mayHaveKeyRates() bool {
+	return q.args.Scheduling.KeyLimits.Rate.Count > 0 || q.args.Scheduling.KeyRules != nil
 }
 
 // wakeUpMillis returns when the queue's deadline must fire for the sake of its rates.

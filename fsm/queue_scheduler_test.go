@@ -403,6 +403,25 @@ func TestPoisonCandidateKeepsItsKeyClosedButNotAgainstItself(t *testing.T) {
 	d.want("b1 a2")
 }
 
+func TestPublishThatOpensAKeyDeliversItsPoisonCandidate(t *testing.T) {
+	d := newKeyDriver(t, byKey("x-key-ordered", true, "x-key-rate", "1/s", argDeliveryLimit, int32(0)))
+	d.applyItems(command.AppendFeatureLevel(nil, feature.RatesFindCandidates))
+	d.worker(2, 0)
+	d.publish("b1")
+	d.pass(1001)
+	d.publish("a1")
+	d.loseWorker(2)
+	d.pass(500)
+	d.worker(3, 0)
+	d.ack("b1")
+	d.want("b1 a1 b1")
+	allowedMillis, _ := d.state.vhosts["/"].queues["q"].keys().NextWake()
+	d.pass(allowedMillis - d.nowMillis)
+	d.want("") // The wake-up is rounded up.
+	d.publish("a2")
+	d.want("a1")
+}
+
 func TestPoisonCandidateOfAClosedKeyBlocksNoOther(t *testing.T) {
 	d := newKeyDriver(t, byKey(argDeliveryLimit, int32(0)))
 	d.publish("a1 b1")

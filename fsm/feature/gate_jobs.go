@@ -38,3 +38,7 @@ const ReturnsNeedNoRoom = Level7
 // QuotaCoversNewDeadQueue counts the messages that a transaction publishes to the default
 // dead-letter queue toward the quotas, even if that transaction creates the queue.
 const QuotaCoversNewDeadQueue = Level7
+
+// RatesFindCandidates delivers a poison candidate as soon as the rate of its key allows it. Before,
+// a publish just ahead of the key's wake-up could leave the candidate waiting.
+const RatesFindCandidates = Level7

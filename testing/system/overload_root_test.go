@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/url"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -20,9 +19,10 @@ import (
 )
 
 const (
-	overloadDiskBytes  = 900 << 20
-	overloadQuotaBytes = 48 << 20
-	overloadCopies     = 40 // queues or streams behind a fan-out
+	overloadDiskBytes    = 900 << 20
+	overloadDiskLowBytes = 256 << 20
+	overloadQuotaBytes   = 48 << 20
+	overloadCopies       = 40 // queues or streams behind a fan-out
 )
 
 var overloadBody = strings.Repeat("x", 512<<10)
@@ -159,7 +159,7 @@ var asStream = amqp.Table{"x-queue-type": "stream"}
 func TestRootOverload(t *testing.T) {
 	m := startInCgroupsWith(t, 512, func(cfg *harness.Config) {
 		cfg.SQS = true
-		cfg.Args = append(cfg.Args, "--disk-free-low", "256MiB")
+		cfg.Args = append(cfg.Args, "--disk-free-low", fmt.Sprint(overloadDiskLowBytes>>20, "MiB"))
 		for k := range cfg.Hosts {
 			cfg.Hosts[k].DataDir = filepath.Join(smallDisk(t, overloadDiskBytes), "data")
 		}
@@ -232,10 +232,7 @@ func (f *overload) withoutQuota(way overloadWay) time.Duration {
 }
 
 func (f *overload) withQuota(way overloadWay, length time.Duration) {
-	f.await("the disks to be freed", func() bool {
-		isFull := func(n *harness.Node) bool { return freeMiB(f.T, n.DataDir) < overloadDiskBytes>>20/2 }
-		return !slices.ContainsFunc(f.cluster.c.Nodes, isFull)
-	})
+	f.await("the disks to be freed", f.areDisksFree)
 	f.must("PUT", "vhost-limits/%2F/max-bytes", fmt.Sprintf(`{"value":%d}`, overloadQuotaBytes))
 	f.must("PUT", "vhost-limits/%2F/max-messages", `{"value":200000}`)
 	confirm, blocked := f.otherTenant()
@@ -253,6 +250,22 @@ func (f *overload) withQuota(way overloadWay, length time.Duration) {
 		f.Errorf("alarms with a quota = %v, want none", alarms)
 	}
 	f.Logf("with a quota, %d MiB are free, and the last error was: %.200v", freeMiB(f.T, f.node.DataDir), f.lastErr)
+}
+
+// areDisksFree reports whether half of each disk is free, apart from the space that its node
+// reserves for a snapshot. That space can include a deleted backlog for some seconds.
+func (f *overload) areDisksFree() bool {
+	var nodes []struct {
+		Free  int64 `json:"disk_free"`
+		Limit int64 `json:"disk_free_limit"`
+	}
+	getJSON(f.T, f.node, "/api/nodes", &nodes)
+	for _, n := range nodes {
+		if snapshotBytes := n.Limit - overloadDiskLowBytes; n.Free-snapshotBytes < overloadDiskBytes/2 {
+			return false
+		}
+	}
+	return true
 }
 
 // run starts an overload, which lasts until stop.

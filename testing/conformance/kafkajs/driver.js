@@ -2,9 +2,10 @@
 // The driver of KafkaJS. See kafkaClient for its commands.
 
 const assert = require('node:assert/strict');
+const net = require('node:net');
 const readline = require('node:readline');
 const {once} = require('node:events');
-const {Kafka, CompressionTypes, ConfigResourceTypes} = require('kafkajs');
+const {Kafka, CompressionTypes, ConfigResourceTypes, KafkaJSConnectionError} = require('kafkajs');
 
 const kafka = new Kafka({brokers: process.env.KAFKA_NODES.split(',')});
 
@@ -76,8 +77,7 @@ async function admin(topic, groupId) {
 }
 
 async function transact(topic, outcome, offset) {
-  const producer = kafka.producer({transactionalId: 'payments', idempotent: true, maxInFlightRequests: 1});
-  await producer.connect();
+  const producer = await connectProducer('payments');
   const transaction = await producer.transaction();
   await sendInput(transaction, topic, CompressionTypes.None);
   await transaction.sendOffsets({consumerGroupId: 'payments', topics: [{topic, partitions: [{partition: 0, offset}]}]});
@@ -85,28 +85,80 @@ async function transact(topic, outcome, offset) {
   await producer.disconnect();
 }
 
-async function invoice(topic, id) {
-  const producer = kafka.producer({transactionalId: id, idempotent: true, maxInFlightRequests: 1});
+async function connectProducer(transactionalId) {
+  const producer = kafka.producer({transactionalId, idempotent: true, maxInFlightRequests: 1});
   await producer.connect();
+  return producer;
+}
+
+// hasStopped reports whether an error is the loss of a node that no longer accepts connections.
+async function hasStopped(error) {
+  if (!(error instanceof KafkaJSConnectionError)) {
+    return false;
+  }
+  const {hostname, port} = new URL('kafka://' + error.broker);
+  const socket = net.connect(Number(port), hostname);
+  const isRefused = await once(socket, 'connect').then(() => false, () => true);
+  socket.destroy();
+  return isRefused;
+}
+
+async function committedOffset(groupId, topic) {
+  const client = kafka.admin();
+  await client.connect();
+  const [{partitions}] = await client.fetchOffsets({groupId, topics: [topic]});
+  await client.disconnect();
+  return partitions.find((p) => p.partition === 0).offset;
+}
+
+async function invoice(topic, id) {
+  let producer = await connectProducer(id);
   let transaction = null;
   let sent = [];
+
+  async function commit(offset) {
+    const offsets = {consumerGroupId: id, topics: [{topic, partitions: [{partition: 0, offset}]}]};
+    try {
+      await transaction.sendOffsets(offsets);
+    } catch (error) {
+      // KafkaJS does not repeat this request if its connection closes.
+      console.error('repeating a transaction: ' + error.message);
+      await transaction.abort();
+      transaction = await producer.transaction();
+      await transaction.send({topic, messages: sent});
+      await transaction.sendOffsets(offsets);
+    }
+    await transaction.commit();
+  }
+
+  // KafkaJS does not repeat a commit or an abort that a stopping node no longer reads. A new
+  // producer ends the old transaction, and the committed offset then tells its outcome.
+  async function recover(offset) {
+    await producer.disconnect();
+    producer = await connectProducer(id);
+    transaction = await producer.transaction();
+    if ((await committedOffset(id, topic)) === offset) {
+      await transaction.abort();
+      return;
+    }
+    await transaction.send({topic, messages: sent});
+    await commit(offset);
+  }
+
   for await (const line of readline.createInterface({input: process.stdin})) {
     transaction ??= await producer.transaction();
     const pairs = line.split(' ').map((word) => word.split(':'));
     const [first, offset] = pairs[0];
     if (first === 'commit') {
-      const offsets = {consumerGroupId: id, topics: [{topic, partitions: [{partition: 0, offset}]}]};
       try {
-        await transaction.sendOffsets(offsets);
+        await commit(offset);
       } catch (error) {
-        // KafkaJS does not repeat this request if its connection closes.
-        console.error('repeating a transaction: ' + error.message);
-        await transaction.abort();
-        transaction = await producer.transaction();
-        await transaction.send({topic, messages: sent});
-        await transaction.sendOffsets(offsets);
+        if (!(await hasStopped(error))) {
+          throw error;
+        }
+        console.error('replacing the producer: ' + error.message);
+        await recover(offset);
       }
-      await transaction.commit();
       transaction = null;
       sent = [];
     } else {

@@ -211,8 +211,8 @@ func (k *checker) checkActive(q *queue) {
 }
 
 // checkPoisonCandidates verifies that a suspected poison message waits only if no consumer could
-// receive it. Feature level 3 guarantees this only for sessions without unacked deliveries, and
-// only level 7 guarantees it for keys that have a rate.
+// receive it. Feature level 3 guarantees this only for sessions without unacked deliveries.
+// Below level 7, queues with a key rate or with key rules are not checked.
 func (k *checker) checkPoisonCandidates(q *queue) {
 	if q.candidateSearch != noSearch && (q.candidateSearch == replicatedSearch) != (k.s.env.Level >= feature.Level4) {
 		k.Failf("queue %d has a pending search of kind %d at level %d", q.serial, q.candidateSearch, k.s.env.Level)

@@ -305,7 +305,7 @@ func TestUnroutableMessageNeedsNoRoomForItsIdempotencyKey(t *testing.T) {
 	d := newKeysDriver(t)
 	d.state.limits.requests = 2
 	d.apply(keyedJob("a", "1"))
-	d.expectCode(&command.TryTx{Ref: driverChannel, Commands: txOf(unroutable(), keyedJob("b", "3"))}, OK, "")
+	d.expectCode(trying(unroutable(), keyedJob("b", "3")), OK, "")
 	d.wantQueue("q", "a, b")
 
 	mandatory := askingForConfirm(unroutable())
@@ -322,7 +322,7 @@ func TestIdempotencyKeyForADeadQueueThatItsTransactionCreates(t *testing.T) {
 	d.apply(keyedJob("a", "1"), getFrom("q"))
 	reject := &command.NackBecause{Ref: driverChannel, Tag: 1, Reason: "broken"}
 	keyed := func(id string) *command.Publish { return addressedTo(DeadQueue, keyedJob(id, "2")) }
-	tx := &command.TryTx{Ref: driverChannel, Commands: txOf(reject, keyed("b"), keyed("repeated"))}
+	tx := trying(reject, keyed("b"), keyed("repeated"))
 	d.expectCode(tx, PreconditionFailed, "too many idempotency keys")
 
 	d.state.limits.requests = 2

@@ -18,8 +18,7 @@ import (
 // These tests compare a transaction with its commands applied one by one. Each single command is
 // validated against the state that the earlier ones really left, and deliveries and drops happen
 // after the last one. Either both are refused and the transaction has changed nothing, or both
-// produce the same state. The fields of txCheck name the cases in which a transaction has its own
-// rules.
+// produce the same state. The exceptions are described at txCheck and newTxCheck.
 
 // transactionSeeds can be raised for a longer run:
 //
@@ -108,8 +107,8 @@ type txCheck struct {
 }
 
 // newTxCheck draws a transaction. It returns nil if the drawn channel is not open, or if the
-// transaction settles a job before it publishes the job's retry, which changes the order of its
-// commands (see tx_retry.go).
+// transaction both settles a job and publishes its retry. The broker reorders the commands of such
+// a transaction (see tx_retry.go).
 func newTxCheck(t fataler, g *entryGenerator, r *testReplica) *txCheck {
 	ref := g.ref(r.local)
 	o := r.state.origins[r.local.Node]

@@ -32,13 +32,13 @@ const (
 const IndexedIDs = Level7
 
 // ReturnsNeedNoRoom returns an unroutable mandatory message even if its exchange has no room for
-// its deduplication ID, as a transaction always has.
+// its deduplication ID. Transactions do this at every level.
 const ReturnsNeedNoRoom = Level7
 
 // QuotaCoversNewDeadQueue counts the messages that a transaction publishes to the default
 // dead-letter queue toward the quotas, even if that transaction creates the queue.
 const QuotaCoversNewDeadQueue = Level7
 
-// RatesFindCandidates delivers a poison candidate as soon as the rate of its key allows it. Before,
-// a publish just ahead of the key's wake-up could leave the candidate waiting.
+// RatesFindCandidates delivers a poison candidate as soon as the rate of its key allows it. At
+// lower levels, a publish just before the key's wake-up can leave the candidate waiting.
 const RatesFindCandidates = Level7

@@ -404,7 +404,17 @@ func TestPoisonCandidateKeepsItsKeyClosedButNotAgainstItself(t *testing.T) {
 }
 
 func TestPublishThatOpensAKeyDeliversItsPoisonCandidate(t *testing.T) {
-	d := newKeyDriver(t, byKey("x-key-ordered", true, "x-key-rate", "1/s", argDeliveryLimit, int32(0)))
+	t.Run("rate of all keys", func(t *testing.T) {
+		checkPublishOpensKey(newKeyDriver(t, byKey("x-key-ordered", true, "x-key-rate", "1/s", argDeliveryLimit, int32(0))))
+	})
+	t.Run("rate of a rule", func(t *testing.T) {
+		d := newKeyDriver(t, byKey("x-key-ordered", true, argDeliveryLimit, int32(0)))
+		d.policy("key-rules", table("a", table("rate", "1/s")))
+		checkPublishOpensKey(d)
+	})
+}
+
+func checkPublishOpensKey(d *keyDriver) {
 	d.applyItems(command.AppendFeatureLevel(nil, feature.RatesFindCandidates))
 	d.worker(2, 0)
 	d.publish("b1")

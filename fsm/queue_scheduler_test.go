@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -416,6 +417,35 @@ func TestPublishThatOpensAKeyDeliversItsPoisonCandidate(t *testing.T) {
 
 func checkPublishOpensKey(d *keyDriver) {
 	d.applyItems(command.AppendFeatureLevel(nil, feature.RatesFindCandidates))
+	d.publishJustBeforeWakeUp()
+	d.want("a1")
+}
+
+func TestCheckerToleratesAWaitingCandidateOnlyForKeyRatesBelowLevel7(t *testing.T) {
+	d := newKeyDriver(t, byKey("x-key-ordered", true, argDeliveryLimit, int32(0)))
+	d.policy("key-rules", table("a", table("rate", "1/s")))
+	d.publishJustBeforeWakeUp()
+	d.want("")
+	d.check()
+
+	q := d.state.vhosts["/"].queues["q"]
+	wantFailure := func(what string) {
+		k := &checker{s: d.state}
+		k.checkPoisonCandidates(q)
+		if len(k.Violations) == 0 {
+			t.Errorf("the checker tolerates a waiting candidate %s", what)
+		}
+	}
+	level := d.state.env.Level
+	d.state.env.Level = feature.RatesFindCandidates
+	wantFailure("at level 7")
+	d.state.env.Level = level
+	q.args.Scheduling.KeyRules = &arguments.KeyRules{}
+	wantFailure("in a queue whose rules have no rate")
+}
+
+// publishJustBeforeWakeUp opens the key of the poison candidate a1 with a publish.
+func (d *keyDriver) publishJustBeforeWakeUp() {
 	d.worker(2, 0)
 	d.publish("b1")
 	d.pass(1001)
@@ -429,7 +459,6 @@ func checkPublishOpensKey(d *keyDriver) {
 	d.pass(allowedMillis - d.nowMillis)
 	d.want("") // The wake-up is rounded up.
 	d.publish("a2")
-	d.want("a1")
 }
 
 func TestPoisonCandidateOfAClosedKeyBlocksNoOther(t *testing.T) {

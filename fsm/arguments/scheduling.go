@@ -195,6 +195,16 @@ func (c *Scheduling) rules() iter.Seq[KeyRule] {
 	}
 }
 
+// HasKeyRates reports whether any key has a rate limit. It reads all rules.
+func (c *Scheduling) HasKeyRates() bool {
+	for rule := range c.rules() {
+		if rule.Limits.Rate.Count > 0 {
+			return true
+		}
+	}
+	return c.KeyLimits.Rate.Count > 0
+}
+
 // PausedKeys returns the IDs of the keys that a rule pauses.
 func (c *Scheduling) PausedKeys() (ids [][16]byte) {
 	for rule := range c.rules() {

@@ -75,8 +75,10 @@ type arrival struct {
 	queues []*queue // includes streams
 	delay  delayPlan
 
-	dedup  dedupRequest
-	series arrivalSeries
+	dedup dedupRequest
+	// leavesNoID is set for an unroutable message from level 7 on. No window stores its ID.
+	leavesNoID bool
+	series     arrivalSeries
 	arrivalKeys
 	earlier   *admittedEarlier // nil unless the command has other messages
 	overlay   *txOverlay       // set for causeTransaction
@@ -112,10 +114,9 @@ type arrivalKeys struct {
 // dedupRequest is the deduplication ID of a publish. It is the zero value if neither the exchange
 // nor a queue deduplicates.
 type dedupRequest struct {
-	on         bool
-	isReturned bool // the message goes back to its publisher, so no window stores its ID
-	id         dedupID
-	exchange   *exchange // nil unless the exchange deduplicates
+	on       bool
+	id       dedupID
+	exchange *exchange // nil unless the exchange deduplicates
 }
 
 // admittedEarlier adds up the messages of a command that have been admitted, so that the limits

@@ -190,27 +190,61 @@ func checkAdmissionRow(t *testing.T, way admissionWay, places []placeKind, outco
 	}
 }
 
-func TestReturnedMessageNeedsNoRoomInTheCacheOfItsExchange(t *testing.T) {
-	for level, want := range map[uint32]Code{feature.Level6: ResourceError, feature.ReturnsNeedNoRoom: OK} {
-		d := newLevel6Driver(t)
-		d.applyItems(command.AppendFeatureLevel(nil, level))
-		cache := table(argDeduplication, true, argCacheTTL, int32(1000), argCacheSize, int32(1))
-		d.apply(&command.DeclareExchange{Ref: driverChannel, Name: "x", Type: "fanout", Arguments: cache.Append(nil)})
+// newDriverWithDeduplicatingExchange declares the queue "q" and the exchange "x", which has room
+// for one ID and no binding.
+func newDriverWithDeduplicatingExchange(t *testing.T, level uint32) *driver {
+	d := newLevel6Driver(t)
+	d.applyItems(command.AppendFeatureLevel(nil, level))
+	cache := table(argDeduplication, true, argCacheTTL, int32(1000), argCacheSize, int32(1))
+	d.declare("q", nil)
+	d.apply(&command.DeclareExchange{Ref: driverChannel, Name: "x", Type: "fanout", Arguments: cache.Append(nil)})
+	return d
+}
+
+func TestUnroutableMessageCanBeSentAgainAfterBinding(t *testing.T) {
+	for level, want := range map[uint32]int{feature.Level6: 0, feature.UnroutableLeavesNoID: 1} {
+		for _, inTransaction := range []bool{false, true} {
+			d := newDriverWithDeduplicatingExchange(t, level)
+			p := throughExchange("x", publishWithID("", "1"))
+			if inTransaction {
+				d.apply(&command.Tx{Ref: driverChannel, Commands: txOf(p)})
+			} else {
+				d.apply(p)
+			}
+			d.apply(&command.Bind{Ref: driverChannel, Source: "x", Destination: "q"}, p, p)
+			if got := int(d.queue("q").Ready); got != want {
+				t.Errorf("level %d, in a transaction %v: the queue has %d messages, want %d", level, inTransaction, got, want)
+			}
+		}
+	}
+}
+
+func TestUnroutableMessageNeedsNoRoomInTheCacheOfItsExchange(t *testing.T) {
+	for level, hasRoom := range map[uint32]bool{feature.Level6: false, feature.UnroutableLeavesNoID: true} {
+		d := newDriverWithDeduplicatingExchange(t, level)
 		publish := func(id string, isMandatory bool) *command.Publish {
 			p := askingForConfirm(throughExchange("x", publishWithID("", id)))
 			p.Mandatory = isMandatory
 			return p
 		}
+		d.apply(&command.Bind{Ref: driverChannel, Source: "x", Destination: "q"})
 		d.wantAnswer(publish("1", false), OK, "")
-		d.wantAnswer(publish("2", false), ResourceError, "x-cache-size of 1")
+		d.wantAnswer(publish("2", true), ResourceError, "x-cache-size of 1")
+		d.apply(&command.Unbind{Ref: driverChannel, Source: "x", Destination: "q"})
+
+		want, wantCommit := ResourceError, PreconditionFailed
+		if hasRoom {
+			want, wantCommit = OK, OK
+		}
+		d.wantAnswer(publish("2", false), want, "")
 		d.wantAnswer(publish("2", true), want, "")
-		if isReturned := d.count(Returned) == 1; isReturned != (want == OK) {
+		if isReturned := d.count(Returned) == 1; isReturned != hasRoom {
 			t.Errorf("level %d: effects = %+v, want either a return or a nack", level, d.effects)
 		}
-
-		d.declare("q", nil)
-		d.apply(&command.Bind{Ref: driverChannel, Source: "x", Destination: "q"})
-		d.wantAnswer(publish("2", true), ResourceError, "x-cache-size of 1")
+		d.apply(&command.Tx{Ref: driverChannel, Commands: txOf(throughExchange("x", publishWithID("", "2")))})
+		if got := d.effects[0].Code; got != wantCommit {
+			t.Errorf("level %d: a transaction has the code %d, want %d", level, got, wantCommit)
+		}
 	}
 }
 

@@ -212,7 +212,7 @@ func (k *checker) checkActive(q *queue) {
 
 // checkPoisonCandidates verifies that a suspected poison message waits only if no consumer could
 // receive it. Feature level 3 guarantees this only for sessions without unacked deliveries.
-// Below level 7, queues in which a key has a rate are not checked.
+// Below level 7, queues with a rate limit for any key are not checked.
 func (k *checker) checkPoisonCandidates(q *queue) {
 	if q.candidateSearch != noSearch && (q.candidateSearch == replicatedSearch) != (k.s.env.Level >= feature.Level4) {
 		k.Failf("queue %d has a pending search of kind %d at level %d", q.serial, q.candidateSearch, k.s.env.Level)

@@ -131,7 +131,6 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 	if plan.isRepeated {
 		return nil
 	}
-	plan.dedup.isReturned = plan.routed == 0 && c.Mandatory && s.env.Level >= feature.ReturnsNeedNoRoom
 	if !s.admit(&plan.arrival) {
 		s.reportLimit(v, &plan.content, 1, plan.refusal)
 		return plan.refuse(&c.Publish, plan.refusal.Code, plan.refusal.Text)
@@ -175,6 +174,7 @@ func (s *State) routePublish(v *vhost, c *command.Publish, plan *publishPlan) {
 		plan.queues = slices.DeleteFunc(slices.Clone(plan.queues), (*queue).isTemporary)
 	}
 	plan.routed = len(plan.queues) + len(plan.delay.exchanges)
+	plan.leavesNoID = plan.routed == 0 && s.env.Level >= feature.UnroutableLeavesNoID
 }
 
 // refuse stops a publish, either with a reason or, if reason is empty, as a duplicate. The reason
@@ -281,7 +281,7 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 	if plan.hasRequest && taken && plan.routed > 0 {
 		rememberRequest(s, plan.vhost, plan.requestID, plan.receipt)
 	}
-	if taken && plan.deduplicated && !plan.isCanceled {
+	if taken && plan.deduplicated && !plan.isCanceled && !plan.leavesNoID {
 		s.recordID(plan, c.Properties)
 	}
 	return taken || plan.isCanceled

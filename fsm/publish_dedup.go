@@ -451,7 +451,7 @@ func (s *State) checkDuplicates(a *arrival) (cacheFull []*queue, r *refusal) {
 	}
 	if x := a.dedup.exchange; s.checksIDsAt(x) {
 		a.duplicateID = x.ids.isDuplicate(s, a.dedup.id)
-		if a.duplicateID || a.dedup.isReturned {
+		if a.duplicateID || a.leavesNoID {
 			return nil, nil
 		}
 		if x.ids.full(s) {

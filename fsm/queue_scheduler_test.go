@@ -444,7 +444,8 @@ func TestCheckerToleratesAWaitingCandidateOnlyForKeyRatesBelowLevel7(t *testing.
 	wantFailure("in a queue whose rules have no rate")
 }
 
-// publishJustBeforeWakeUp opens the key of the poison candidate a1 with a publish.
+// publishJustBeforeWakeUp publishes when the rate limit allows the poison candidate a1 again, but
+// before the queue's timer fires.
 func (d *keyDriver) publishJustBeforeWakeUp() {
 	d.worker(2, 0)
 	d.publish("b1")

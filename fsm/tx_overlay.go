@@ -31,7 +31,7 @@ type txOverlay struct {
 
 	copies  int                 // messages that the publishes enqueue, counted once per queue
 	earlier admittedEarlier     // what the publishes add
-	acked   Usage               // what the resolved settlements remove
+	freed   Usage               // what the resolved settlements remove
 	pending []pendingSettlement // settlements whose consequences are not resolved yet
 	reports takenReports        // what the resolved settlements take
 	budget  int                 // what will be left of the log entry's budget for bulk work
@@ -186,7 +186,7 @@ func (o *txOverlay) admit(a *arrival) *refusal {
 
 // checkLimits checks a publish against the limits that do not belong to one of its queues.
 func (o *txOverlay) checkLimits(a *arrival) *refusal {
-	if x := a.dedup.exchange; o.state.checksIDsAt(x) && !o.addID(x.serial, a.dedup.id, x.ids, 0, x.ids.Size) {
+	if x := a.dedup.exchange; o.state.checksIDsAt(x) && !a.leavesNoID && !o.addID(x.serial, a.dedup.id, x.ids, 0, x.ids.Size) {
 		return refuse(PreconditionFailed, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.Deduplication))
 	}
 	o.copies += len(a.queues)
@@ -204,8 +204,9 @@ func (o *txOverlay) checkLimits(a *arrival) *refusal {
 	return nil
 }
 
-// checkQuota refuses a transaction that would take its virtual host above a quota. Its acks count
-// too, so that a worker can replace a job with the next one even at the quota.
+// checkQuota refuses a transaction that would take its virtual host above a quota. The messages
+// that it acknowledges or drops are subtracted, so that a worker can replace a job with the next
+// one even at the quota.
 func (o *txOverlay) checkQuota() *refusal {
 	v, change := o.channel.session.vhost, o.earlier.usage
 	if r := v.checkRoomForIDs(o.newIDs); r != nil {
@@ -218,7 +219,7 @@ func (o *txOverlay) checkQuota() *refusal {
 		return nil
 	}
 	o.resolvePending()
-	change.Sub(o.acked)
+	change.Sub(o.freed)
 	return o.state.checkClientQuota(v, change)
 }
 
@@ -422,7 +423,7 @@ func (o *txOverlay) resolveDelivery(e store.Entry, end *settlement) {
 	case dispositionDeadLetter:
 		o.deadLetter(gen, &info, cause)
 	case dispositionRemove:
-		o.acked.Add(s.store.UsageOf(info.Message))
+		o.freed.Add(s.store.UsageOf(info.Message))
 	}
 	o.forgetKey(info.ID)
 	if q != nil && q.newest() == gen && gen.ids != nil && !s.running.Get(info.Hold.Delivery).FreedID {
@@ -461,6 +462,8 @@ func (o *txOverlay) deadLetter(gen *generation, info *store.Info, cause deathCau
 	}
 	if copied > 0 {
 		o.budget -= copied - 1
+	} else if o.state.env.Level >= feature.DropsFreeQuota {
+		o.freed.Add(o.state.store.UsageOf(info.Message))
 	}
 	var finder keyFinder
 	for _, q := range d.queues {

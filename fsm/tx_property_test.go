@@ -104,6 +104,8 @@ type txCheck struct {
 	settles bool
 	// doubtsKeys is set if a cancellation may drop a publish. Duplicates then count toward limits.
 	doubtsKeys bool
+	// exceedsQuota is set by oneByOne if the net change of the commands exceeds a storage quota.
+	exceedsQuota bool
 }
 
 // newTxCheck draws a transaction. It returns nil if the drawn channel is not open, or if the
@@ -188,7 +190,8 @@ func (x *txCheck) run() (accepted bool) {
 func (x *txCheck) refusesByItsOwnRules(r *testReplica) bool {
 	effects := strings.Join(r.effects, "\n")
 	exceedsStorage := strings.Contains(effects, "and cannot take")
-	return x.settles && exceedsStorage || x.doubtsKeys && (exceedsStorage || strings.Contains(effects, "Text:too many "))
+	countsDrops := r.state.env.Level >= feature.DropsFreeQuota
+	return x.settles && exceedsStorage && (x.exceedsQuota || !countsDrops) || x.doubtsKeys && (exceedsStorage || strings.Contains(effects, "Text:too many "))
 }
 
 // same fails the test if the replicas a and b have different states. what describes the transaction
@@ -240,6 +243,10 @@ func (x *txCheck) oneByOne(requireRoute bool) *testReplica {
 	s.env.MarkDirty(o)
 	first := o.channel(x.ref)
 	hadDeadQueue := first != nil && first.session.vhost.queues[DeadQueue] != nil
+	var before Usage
+	if first != nil {
+		before = first.session.vhost.usage
+	}
 	for _, c := range x.commands {
 		kind, ref, payload, _, err := command.DecodeHead(c)
 		if err != nil {
@@ -279,6 +286,11 @@ func (x *txCheck) oneByOne(requireRoute bool) *testReplica {
 				return nil
 			}
 		}
+	}
+	if first != nil {
+		v := first.session.vhost
+		x.exceedsQuota = exceedsQuota(v.quotas.Messages, before.Messages, v.usage.Messages-before.Messages) ||
+			exceedsQuota(v.quotas.Bytes, before.Bytes, v.usage.Bytes-before.Bytes)
 	}
 	s.dispatchScheduled()
 	s.processDueMessages()

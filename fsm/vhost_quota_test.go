@@ -103,6 +103,43 @@ func TestTransactionAtTheQuotaCanReplaceAJob(t *testing.T) {
 	}
 }
 
+func TestTransactionAtTheQuotaCanReplaceAJobThatItDrops(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		level     uint32
+		arguments content.Table
+		want      Code
+	}{
+		{name: "a dropped job", level: feature.DropsFreeQuota},
+		{name: "a dead letter", level: feature.DropsFreeQuota, arguments: deadLettersTo("dead"), want: QuotaExceeded},
+		{name: "a dropped job at level 6", level: feature.Level6, want: QuotaExceeded},
+	} {
+		d := newReplicatedDriver(t, c.level)
+		d.declare("q", c.arguments)
+		d.declare("dead", nil)
+		job := publishTo("q", 0, "job")
+		d.apply(job, &command.Get{Ref: driverChannel, Queue: "q"})
+		d.setQuota(command.QuotaMessages, 1)
+		d.apply(&command.TryTx{Ref: driverChannel, Commands: txOf(&command.Nack{Ref: driverChannel, Tag: 1}, job)})
+		if got := d.effects[0].Code; got != c.want {
+			t.Errorf("%s: the transaction has the code %d, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+func TestDeadLetterForAQueueThatItsTransactionCreatesFreesNoQuota(t *testing.T) {
+	d := newReplicatedDriver(t, feature.DropsFreeQuota)
+	d.declare("q", deadLettersTo(DeadQueue))
+	job, get := publishTo("q", 0, "job"), &command.Get{Ref: driverChannel, Queue: "q"}
+	d.apply(job, job, get, get)
+	d.setQuota(command.QuotaMessages, 2)
+	createsQueue := &command.NackBecause{Ref: driverChannel, Tag: 1, Reason: "failed"}
+	d.apply(&command.TryTx{Ref: driverChannel, Commands: txOf(createsQueue, &command.Nack{Ref: driverChannel, Tag: 2}, job)})
+	if got := d.effects[0].Code; got != QuotaExceeded {
+		t.Errorf("the transaction has the code %d, want QuotaExceeded", got)
+	}
+}
+
 func TestTransactionCountsTheDebouncedJobsThatItReplaces(t *testing.T) {
 	for _, c := range []struct {
 		name       string

@@ -31,9 +31,13 @@ const (
 // IndexedIDs makes the work of looking up a deduplication ID or an idempotency key constant.
 const IndexedIDs = Level7
 
-// ReturnsNeedNoRoom returns an unroutable mandatory message even if its exchange has no room for
-// its deduplication ID. Transactions do this at every level.
-const ReturnsNeedNoRoom = Level7
+// UnroutableLeavesNoID keeps the ID of an unroutable message out of the deduplication cache of its
+// exchange. Such a message is then returned or dropped even if that cache is full.
+const UnroutableLeavesNoID = Level7
+
+// DropsFreeQuota subtracts the messages that a transaction's nacks drop from its quota usage. At
+// lower levels, only acknowledged messages are subtracted.
+const DropsFreeQuota = Level7
 
 // QuotaCoversNewDeadQueue counts the messages that a transaction publishes to the default
 // dead-letter queue toward the quotas, even if that transaction creates the queue.

@@ -25,7 +25,8 @@ type memoryRun struct {
 	queue  string
 
 	confirmed, refused atomic.Int64
-	consumed           int64 // by consumeBytes
+	consumed           int64        // by consumeBytes
+	drained            atomic.Int64 // by the consumers that drain starts
 	publishers         []*amqp.Connection
 	wg                 sync.WaitGroup
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -283,26 +282,43 @@ func (m *memoryRun) drain() {
 	m.Helper()
 	before := m.confirmed.Load() - m.consumed
 	began := time.Now()
-	var drained atomic.Int64
 	for _, n := range m.c.Nodes {
 		ch := channel(m.T, n)
 		check(m.T, ch.Qos(200, 0, false))
 		deliveries := must(ch.Consume(m.queue, "", false, false, false, false, nil))(m.T)
 		m.wg.Go(func() {
 			for d := range deliveries {
-				drained.Add(1)
+				m.drained.Add(1)
 				d.Ack(false)
 			}
 		})
 	}
-	check(m.T, harness.Poll(within(m.T, 3*time.Minute), func() error {
-		m.checkAlive()
-		if got, now := drained.Load(), m.confirmed.Load(); got < before || now <= before+m.consumed+20 {
+	m.awaitWhileDraining(func() error {
+		if got, now := m.drained.Load(), m.confirmed.Load(); got < before || now <= before+m.consumed+20 {
 			return fmt.Errorf("consumed %d of %d messages, and %d publishes are confirmed; want all consumed and the publishers resumed", got, before, now)
 		}
 		return nil
+	})
+	m.Logf("consumed %d messages in %.1f s, and the publishers resumed and reached %d confirms; %s", m.drained.Load(), time.Since(began).Seconds(), m.confirmed.Load(), m.peaks())
+}
+
+// awaitWhileDraining waits until condition returns nil. A backlog can have over a million messages,
+// so the test fails only if the consumers stall, and not if the machine is slow.
+func (m *memoryRun) awaitWhileDraining(condition func() error) {
+	m.Helper()
+	const stallMax = 3 * time.Minute
+	drained, progressed := m.drained.Load(), time.Now()
+	check(m.T, harness.Poll(m.Context(), func() error {
+		m.checkAlive()
+		if now := m.drained.Load(); now > drained {
+			drained, progressed = now, time.Now()
+		}
+		err := condition()
+		if err != nil && time.Since(progressed) > stallMax {
+			m.Fatalf("no message was consumed for %v: %v", stallMax, err)
+		}
+		return err
 	}))
-	m.Logf("consumed %d messages in %.1f s, and the publishers resumed and reached %d confirms; %s", drained.Load(), time.Since(began).Seconds(), m.confirmed.Load(), m.peaks())
 }
 
 // finish closes the publishers, and waits until the queue is empty and all alarms have cleared.
@@ -311,8 +327,7 @@ func (m *memoryRun) finish() {
 	for _, p := range m.publishers {
 		p.CloseDeadline(time.Now().Add(time.Second))
 	}
-	check(m.T, harness.Poll(within(m.T, 3*time.Minute), func() error {
-		m.checkAlive()
+	m.awaitWhileDraining(func() error {
 		var q struct {
 			Messages int `json:"messages"`
 		}
@@ -326,7 +341,7 @@ func (m *memoryRun) finish() {
 			}
 		}
 		return nil
-	}))
+	})
 	if m.refused.Load() > 0 {
 		m.Errorf("%d publishes were nacked, want 0", m.refused.Load())
 	}

@@ -120,7 +120,7 @@ func TestTransactionAtTheQuotaCanReplaceAJobThatItDrops(t *testing.T) {
 		job := publishTo("q", 0, "job")
 		d.apply(job, &command.Get{Ref: driverChannel, Queue: "q"})
 		d.setQuota(command.QuotaMessages, 1)
-		d.apply(&command.TryTx{Ref: driverChannel, Commands: txOf(&command.Nack{Ref: driverChannel, Tag: 1}, job)})
+		d.apply(trying(&command.Nack{Ref: driverChannel, Tag: 1}, job))
 		if got := d.effects[0].Code; got != c.want {
 			t.Errorf("%s: the transaction has the code %d, want %d", c.name, got, c.want)
 		}
@@ -134,7 +134,7 @@ func TestDeadLetterForAQueueThatItsTransactionCreatesFreesNoQuota(t *testing.T) 
 	d.apply(job, job, get, get)
 	d.setQuota(command.QuotaMessages, 2)
 	createsQueue := &command.NackBecause{Ref: driverChannel, Tag: 1, Reason: "failed"}
-	d.apply(&command.TryTx{Ref: driverChannel, Commands: txOf(createsQueue, &command.Nack{Ref: driverChannel, Tag: 2}, job)})
+	d.apply(trying(createsQueue, &command.Nack{Ref: driverChannel, Tag: 2}, job))
 	if got := d.effects[0].Code; got != QuotaExceeded {
 		t.Errorf("the transaction has the code %d, want QuotaExceeded", got)
 	}

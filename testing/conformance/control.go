@@ -32,6 +32,7 @@ func newControl(w *World) (*control, error) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /leader", c.handle(c.leader))
 	mux.HandleFunc("POST /lose-leader", c.handle(c.loseLeader))
+	mux.HandleFunc("POST /keep-leader", c.keepLeader)
 	mux.HandleFunc("POST /kill", c.handle(c.kill))
 	mux.HandleFunc("POST /start", c.handle(c.start))
 	c.server = &http.Server{Handler: mux, ReadTimeout: faultTimeout}
@@ -79,6 +80,15 @@ func (c *control) loseLeader(ctx context.Context, _ *http.Request) (string, erro
 		return "done", r.Start(ctx)
 	}
 	return "done", c.world.LoseLeader(ctx)
+}
+
+// keepLeader waits for a running LoseLeader to end, and then sends the response's header. It blocks
+// further calls of LoseLeader until the client disconnects.
+func (c *control) keepLeader(w http.ResponseWriter, r *http.Request) {
+	c.world.leaderLoss.Lock()
+	defer c.world.leaderLoss.Unlock()
+	w.(http.Flusher).Flush()
+	<-r.Context().Done()
 }
 
 // kill kills a node, and returns once the remaining nodes have a leader.

@@ -162,7 +162,7 @@ func (w *World) Close() {
 //   - KAFKA_NODES is a comma-separated list of the nodes' Kafka addresses.
 //   - CONTROL_URL accepts POST /lose-leader, /kill?node=n1 and /start?node=n1, which respond when
 //     the action is complete. GET /leader returns the leader's name. A kill is refused while Chaos
-//     runs LoseLeader.
+//     runs LoseLeader. POST /keep-leader delays LoseLeader for as long as its response is open.
 func (w *World) Command(ctx context.Context, dir, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir = dir

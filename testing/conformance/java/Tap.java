@@ -4,7 +4,13 @@ import org.junit.runner.Request;
 import org.junit.runner.notification.Failure;
 import org.junit.runner.notification.RunListener;
 
+import java.io.IOException;
+import java.io.InputStream;
 import java.io.PrintStream;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -101,13 +107,23 @@ public class Tap extends RunListener {
         return test.getTestClass().getSimpleName() + "." + test.getMethodName();
     }
 
+    /** Suspends leader failures until the returned stream is closed. */
+    private static InputStream keepLeader() throws IOException, InterruptedException {
+        URI uri = URI.create(System.getenv("CONTROL_URL") + "/keep-leader");
+        HttpRequest request = HttpRequest.newBuilder(uri).POST(HttpRequest.BodyPublishers.noBody()).build();
+        return HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.ofInputStream()).body();
+    }
+
     public static void main(String[] classes) throws Exception {
         PrintStream out = System.out;
         System.setOut(System.err);
         int count = 0;
         for (String name : classes) {
             Tap tap = new Tap(out); // one per class, because a class that timed out may keep running
-            tap.run(Class.forName(name));
+            // Heartbeat expects a node to close a silent connection on time, which a paused node cannot do.
+            try (InputStream kept = name.endsWith(".Heartbeat") ? keepLeader() : null) {
+                tap.run(Class.forName(name));
+            }
             count += tap.count;
         }
         out.println("1.." + count);

@@ -17,6 +17,12 @@ sed -i 's/i < 5000;/i < 100;/' "$2/src/$tests/functional/ConnectionRecovery.java
 # This test restarts the broker, which is not possible here. It then leaks a connection that breaks
 # later tests.
 sed -i '/void restartingExpiry/s/@Test//' "$2/src/$tests/functional/PerMessageTTL.java"
+# These tests wait at most two seconds for a delivery or a confirm, but replacing a paused leader can
+# take longer. They still fail if the delivery or confirm never arrives.
+if [[ -n ${CHAOS:-} ]]; then
+  sed -i -E 's/(= c\.nextDelivery|waitForConfirms(OrDie)?)\([0-9]+\)/\1(10000)/; s/(atch\.await)\([0-9]+, TimeUnit\.\w+\)/\1(10, TimeUnit.SECONDS)/' \
+    "$2/src/$tests"/{functional/{BasicConsume,ConsumerPriorities,QosTests},server/PriorityQueues,ChannelAsyncCompletableFutureTest,CloseInMainLoop}.java
+fi
 # shellcheck disable=SC2010 # the names are known
 mapfile -t files < <(cd "$2/src" && ls "$tests"/functional/*.java "$tests"/server/{Permissions,TopicPermissions,XDeathHeaderGrowth,PriorityQueues,AlternateExchangeEquivalence,ExclusiveQueueDurability,LoopbackUsers,ChannelLimitNegotiation}.java "$tests"/{QueueingConsumerTests,RpcTest,ChannelAsyncCompletableFutureTest,ChannelRpcTimeoutIntegrationTest,SharedThreadPoolTest,CloseInMainLoop}.java | grep -vE "/(FunctionalTests|\w+Base)\.java$")
 javac -nowarn -Xlint:none -d "$out" -cp "$path" -sourcepath "$2/src" "$here/Tap.java" "${files[@]/#/$2/src/}" >&2

@@ -11,6 +11,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -110,7 +111,8 @@ public class Tap extends RunListener {
     /** Suspends leader failures until the returned stream is closed. */
     private static InputStream keepLeader() throws IOException, InterruptedException {
         URI uri = URI.create(System.getenv("CONTROL_URL") + "/keep-leader");
-        HttpRequest request = HttpRequest.newBuilder(uri).POST(HttpRequest.BodyPublishers.noBody()).build();
+        HttpRequest request = HttpRequest.newBuilder(uri).timeout(Duration.ofMillis(CLASS_MILLIS))
+            .POST(HttpRequest.BodyPublishers.noBody()).build();
         return HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.ofInputStream()).body();
     }
 
@@ -120,7 +122,8 @@ public class Tap extends RunListener {
         int count = 0;
         for (String name : classes) {
             Tap tap = new Tap(out); // one per class, because a class that timed out may keep running
-            // Heartbeat expects a node to close a silent connection on time, which a paused node cannot do.
+            // The Heartbeat test expects a node to close a silent connection on time, which a
+            // paused node cannot do.
             try (InputStream kept = name.endsWith(".Heartbeat") ? keepLeader() : null) {
                 tap.run(Class.forName(name));
             }

@@ -17,10 +17,10 @@ sed -i 's/i < 5000;/i < 100;/' "$2/src/$tests/functional/ConnectionRecovery.java
 # This test restarts the broker, which is not possible here. It then leaks a connection that breaks
 # later tests.
 sed -i '/void restartingExpiry/s/@Test//' "$2/src/$tests/functional/PerMessageTTL.java"
-# These tests wait at most two seconds for a delivery or a confirm, but replacing a paused leader can
-# take longer. They still fail if the delivery or confirm never arrives.
+# Replacing a paused leader can take longer than these tests wait for a delivery or a confirm, so
+# they wait ten seconds instead. They still fail if the delivery or confirm never arrives.
 if [[ -n ${CHAOS:-} ]]; then
-  sed -i -E 's/(= c\.nextDelivery|waitForConfirms(OrDie)?)\([0-9]+\)/\1(10000)/; s/(atch\.await)\([0-9]+, TimeUnit\.\w+\)/\1(10, TimeUnit.SECONDS)/' \
+  sed -i -E 's/(= c\.nextDelivery|waitForConfirms(OrDie)?)\([0-9]+\)/\1(10000)/; s/([Ll]atch\.await)\([0-9]+, TimeUnit\.\w+\)/\1(10, TimeUnit.SECONDS)/' \
     "$2/src/$tests"/{functional/{BasicConsume,ConsumerPriorities,QosTests},server/PriorityQueues,ChannelAsyncCompletableFutureTest,CloseInMainLoop}.java
 fi
 # shellcheck disable=SC2010 # the names are known

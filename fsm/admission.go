@@ -107,6 +107,7 @@ type arrival struct {
 type arrivalKeys struct {
 	unique      *uniqueKey         // nil if it has none
 	ownDebounce arguments.Debounce // takes the place of its queues' settings
+	request     dedupID            // identifies its idempotency key; see noteRequest
 	hasRequest  bool               // it has an idempotency key
 	addsRequest bool               // that key needs room, because the message has a destination
 }

@@ -40,7 +40,7 @@ type enqueueOptions struct {
 
 	expiresMillis int64         // deadline carried over from another queue, or 0
 	source        store.Message // the stored message that has the body, or 0 for a new message
-	sourceEntry   store.Entry   // the message whose attachments it inherits, or 0
+	sourceEntry   store.Entry   // the message whose attachments and request it inherits, or 0
 }
 
 // delayMillis returns the message's SQS delay in a queue.
@@ -171,6 +171,7 @@ func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFi
 	if a.sourceEntry != 0 {
 		inheritAttachments(s, gen, e, a.sourceEntry)
 	}
+	noteRequest(s, gen, e, a)
 	if a.unique != nil {
 		holdKey(s, q, a.unique, s.store.Info(e).ID, l)
 	}
@@ -198,6 +199,7 @@ func (s *State) pushToExchanges(a *arrival) {
 		if a.sourceEntry != 0 {
 			inheritAttachments(s, x.delayed, e, a.sourceEntry)
 		}
+		noteRequest(s, x.delayed, e, a)
 		if l := countMember(s, &a.links, x.serial, name); l != 0 {
 			x.delayed.messages.SetLink(e, store.Link(l))
 		}

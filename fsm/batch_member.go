@@ -189,7 +189,7 @@ func batchStateIn(note content.Table) batch.State {
 // linkMoved passes the links of a stored message to the copy that a move, an edit or an undo is
 // about to enqueue. A stream takes no links, so the message then counts as deleted.
 func linkMoved(s *State, m *movedMessage, from *queue, e store.Entry) {
-	m.unique = takeUniqueKey(s, e)
+	m.unique, m.request = takeUniqueKey(s, e), notedRequest(s, e)
 	if l := linkOf(s, e); l != 0 && (m.deleted || m.to.stream == nil) {
 		m.links = takeLinks(s, e, m.nextBatchState(from, l.state()))
 	}

@@ -55,6 +55,7 @@ func cancelJob(s *State, ses *session, e store.Entry, isBound bool) command.Canc
 		s.running.Cancel(ses.vhost.name, info.Hold.Delivery, ses.User)
 		s.unique.Forget(info.ID)
 		freeRunningID(s, s.generations[info.Queue], &info)
+		freeRequest(s, s.generations[info.Queue], e)
 		watchJob(s, ses.vhost, e) // so that the cancellation also covers a retry
 		return command.CancelMarked
 	}
@@ -67,6 +68,7 @@ func cancelJob(s *State, ses *session, e store.Entry, isBound bool) command.Canc
 func cancelQueued(s *State, gen *generation, e store.Entry, user string) {
 	info := s.store.Info(e)
 	s.env.Budget--
+	freeRequest(s, gen, e)
 	removeCanceled(s, gen, e, departure{canceledBy: user, wasRead: freeWindowIDs(s, gen, &info)})
 	s.dropIfEmpty(gen)
 }

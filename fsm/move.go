@@ -297,7 +297,7 @@ func (s *State) enqueueMoved(v *vhost, m *movedMessage) {
 		a.ttlMillis, a.expiresMillis = undoMillis, 0
 	}
 	a.content = m.content // a header editor may have hidden the exchange since
-	a.links, a.unique, a.sourceEntry = m.links, m.unique, m.entry
+	a.links, a.unique, a.request, a.sourceEntry = m.links, m.unique, m.request, m.entry
 	if len(a.queues) > 0 && s.env.Level >= feature.Level4 {
 		// Otherwise x-expires could delete the queue right after the messages arrive.
 		s.markUsed(m.to)

@@ -53,6 +53,7 @@ type movedMessage struct {
 	batchState batch.State
 	links      arrivalLinks // set by linkMoved
 	unique     *uniqueKey   // the same
+	request    dedupID      // identifies its idempotency key, or is the zero value
 
 	arrival arrival // set by State.admitMoved
 }

@@ -240,6 +240,7 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 	}
 	if plan.keys != nil {
 		m.Properties = content.AppendWithoutKeys(nil, m.Properties)
+		plan.request = plan.requestID
 	}
 	if found.Checkpoint && s.env.Level >= feature.Checkpoints { // It was copied from another job.
 		m.Properties = content.AppendWithoutCheckpoint(nil, m.Properties)

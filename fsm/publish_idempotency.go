@@ -6,6 +6,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 	"github.com/triagemq/triagemq/fsm/job"
+	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // A publish that repeats the idempotency key of an earlier one is confirmed and dropped. A virtual
@@ -14,6 +15,9 @@ import (
 //
 // Unlike the window of a deduplicating queue, this one forgets its oldest keys when it is crowded.
 // An application that sends a key with every job would otherwise be refused for most of a day.
+//
+// A canceled job gives up its key, so that it can be enqueued again. The key is not stored in the
+// message, so the job's entry has its hash as a note, which follows the job to other queues.
 
 const (
 	// idempotencyMillis is how long a key is kept if the window has room.
@@ -83,16 +87,56 @@ func rememberRequest(s *State, v *vhost, id dedupID, receipt Receipt) {
 	if v.requests == nil {
 		v.requests = s.openWindow(v, v.serial, requestWindowSettings())
 	}
+	if !v.requests.has(id, s.env.NowMillis) {
+		appendRequest(s, v, id, 0, receipt)
+	}
+}
+
+// appendRequest adds an element to the window, in place of the oldest one if there is no room.
+//
+// A cancellation cannot be refused, so its element may exceed the limit. Each later element then
+// replaces two, until the window fits again.
+func appendRequest(s *State, v *vhost, id dedupID, owner idOwner, receipt Receipt) {
 	w := v.requests
-	if w.has(id, s.env.NowMillis) {
-		return
+	for range 2 {
+		if roomForRequests(s, v, 1) == 0 && canForgetRequests(s, v, 1) {
+			w.removeOldest()
+		}
 	}
-	if roomForRequests(s, v, 1) == 0 && canForgetRequests(s, v, 1) {
-		w.removeOldest()
-	}
-	w.add(expiringID{id: id, untilMillis: w.nextExpiry(&s.env, 0)}, receipt)
+	w.add(expiringID{id: id, untilMillis: w.nextExpiry(&s.env, owner), owner: owner}, receipt)
 	s.env.ArmExpiry(w, w.order[0].untilMillis)
 	s.env.MarkDirty(w)
+}
+
+// noteRequest gives a new entry the idempotency key of its arrival, or else that of its source.
+func noteRequest(s *State, gen *generation, e store.Entry, a *arrival) {
+	if a.request != (dedupID{}) {
+		setNotedRequest(gen, e, a.request)
+	} else if a.sourceEntry != 0 {
+		setNotedRequest(gen, e, notedRequest(s, a.sourceEntry))
+	}
+}
+
+// freeRequest frees the idempotency key of a job that is being canceled. A running job loses its
+// note, so that a second cancellation cannot free the key of the job that has replaced it.
+func freeRequest(s *State, gen *generation, e store.Entry) {
+	id := notedRequest(s, e)
+	setNotedRequest(gen, e, dedupID{})
+	if gen.vhost != nil && hasRequest(s, gen.vhost, id) {
+		appendRequest(s, gen.vhost, id, idFreed, Receipt{})
+	}
+}
+
+// notedRequest returns the ID of a job's idempotency key, or the zero value if it has none.
+func notedRequest(s *State, e store.Entry) (id dedupID) {
+	binary.BigEndian.PutUint64(id[:8], uint64(s.store.Note(e, store.RequestHigh)))
+	binary.BigEndian.PutUint64(id[8:], uint64(s.store.Note(e, store.RequestLow)))
+	return id
+}
+
+func setNotedRequest(gen *generation, e store.Entry, id dedupID) {
+	gen.messages.SetNote(e, store.RequestHigh, int64(binary.BigEndian.Uint64(id[:8])))
+	gen.messages.SetNote(e, store.RequestLow, int64(binary.BigEndian.Uint64(id[8:])))
 }
 
 // dropRepeated counts and records a publish that repeats a request.

@@ -17,6 +17,9 @@ const (
 	LastError
 	// HasDebounceID is 1 if a copy of an entry could replace a newer job.
 	HasDebounceID
+	// RequestHigh and RequestLow are the halves of the hash of an entry's idempotency key.
+	RequestHigh
+	RequestLow
 
 	noteCount
 )
@@ -52,6 +55,13 @@ func (q *Queue) dropNote(e Entry, r *entryRecord, note Note) {
 		q.store.noted--
 		q.store.digest.Sub(noteDigest(q.serial, r, note, value))
 	}
+}
+
+func (s *Store) noteMemoryBytes() (sum int64) {
+	for note := range noteCount {
+		sum += s.notes[note].memoryBytes(8)
+	}
+	return sum
 }
 
 // OldestNeverDelayed is like OldestEntry, but skips the entries that have the note FirstDue. It

@@ -52,7 +52,7 @@ func TestPostponeFromEveryState(t *testing.T) {
 func TestMalformedEntryFields(t *testing.T) {
 	for name, fields := range map[string][]byte{
 		"no field":     {fieldEnd},
-		"unknown tag":  {9, 1, 1, fieldEnd},
+		"unknown tag":  {fieldFirstNote + byte(noteCount), 1, 1, fieldEnd},
 		"repeated tag": {fieldPostponed, 1, 1, fieldPostponed, 1, 1, fieldEnd},
 		"wrong length": {fieldPostponed, 2, 1, 1, fieldEnd},
 		"written as 0": {fieldPostponed, 1, 0, fieldEnd},

@@ -118,9 +118,7 @@ func (s *Store) Stats() Stats {
 		MappedBytes:  s.contents.mappedBytes,
 		SlabBytes: s.messages.memoryBytes() + s.entries.memoryBytes() + s.holds.memoryBytes() + s.delays.memoryBytes() +
 			s.requeued.memoryBytes() + s.marks.memoryBytes() + s.keys.memoryBytes() + s.receipts.memoryBytes() +
-			s.links.memoryBytes(8) + s.notes[FirstDue].memoryBytes(8) + s.notes[Snoozes].memoryBytes(8) +
-			s.notes[RelativeDue].memoryBytes(8) + s.notes[Checkpoint].memoryBytes(8) + s.notes[LastError].memoryBytes(8) +
-			s.notes[HasDebounceID].memoryBytes(8),
+			s.links.memoryBytes(8) + s.noteMemoryBytes(),
 		TimerBytes: s.timers.memoryBytes(),
 	}
 }

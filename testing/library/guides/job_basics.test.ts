@@ -59,17 +59,19 @@ test('a delayed job can be canceled', async (t) => {
   await assert.rejects(ref.cancel(), JobNotFound)
 })
 
-test('a repeated enqueue stores nothing', async (t) => {
+test('a key lasts until its job is canceled', async (t) => {
   const app = newApp(t)
   const sendInvoice = defineJob<{ order: number }>('invoice.send', { queue: 'repeated' })
   const ref = app.ref(sendInvoice, 'invoice-17')
   async function enqueue(): Promise<void> {
     await app.enqueue(sendInvoice, { order: 17 }, { idempotencyKey: 'invoice-17' })
   }
+  await app.enqueue(sendInvoice, { order: 17 }, { idempotencyKey: 'invoice-17', runIn: 600_000 })
   await enqueue()
+  assert.equal((await ref.status()).state, 'scheduled')
   await ref.cancel()
   await enqueue()
-  assert.equal((await ref.status()).state, 'canceled')
+  assert.equal((await ref.status()).state, 'ready')
 })
 
 test('a job is retried, snoozed or rejected', async (t) => {

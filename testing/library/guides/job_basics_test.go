@@ -61,13 +61,17 @@ func TestBasicsIdempotencyKey(t *testing.T) {
 	b, ctx, c := startBasics(t)
 	type Invoice struct{ Order int }
 	sendInvoice := client.Job[Invoice]{Name: "invoice.send", Queue: "mail"}
-	for _, want := range []error{nil, client.ErrJobNotFound} {
+	later := client.JobOptions{IdempotencyKey: "invoice-17", RunIn: 10 * time.Minute}
+	_, err := sendInvoice.EnqueueWith(ctx, c, Invoice{Order: 17}, later)
+	b.check(err)
+	// The first call repeats that enqueue. The second one follows the job's cancellation.
+	for _, want := range []string{"scheduled", "ready"} {
 		id, err := sendInvoice.EnqueueWith(ctx, c, Invoice{Order: 17}, client.JobOptions{IdempotencyKey: "invoice-17"})
 		b.check(err)
-		err = c.CancelJob(ctx, sendInvoice.Queue, id)
-		if !errors.Is(err, want) {
-			t.Errorf("CancelJob = %v, want %v", err, want)
-		}
+		status, err := c.JobStatus(ctx, sendInvoice.Queue, id)
+		b.check(err)
+		b.equal("state", status.State, want)
+		b.check(c.CancelJob(ctx, sendInvoice.Queue, id))
 	}
 }
 

@@ -59,17 +59,20 @@ def test_a_delayed_job_can_be_canceled(app: triagemq.App, triagemq_url: str) -> 
             send_invoice.ref("invoice-17").cancel()
 
 
-def test_a_repeated_enqueue_stores_nothing(app: triagemq.App, triagemq_url: str) -> None:
+def test_a_key_lasts_until_its_job_is_canceled(app: triagemq.App, triagemq_url: str) -> None:
     send_invoice = app.remote("invoice.send", queue="mail")
 
     def enqueue() -> None:
         send_invoice.using(idempotency_key="invoice-17").enqueue(order=17)
 
     with connect(app, triagemq_url):
+        later = send_invoice.using(idempotency_key="invoice-17", run_in=timedelta(minutes=10))
+        ref = later.enqueue(order=17)
         enqueue()
-        send_invoice.ref("invoice-17").cancel()
+        assert ref.status().state == "scheduled"
+        ref.cancel()
         enqueue()
-        assert send_invoice.ref("invoice-17").status().state == "canceled"
+        assert ref.status().state == "ready"
 
 
 def test_a_job_is_retried_snoozed_or_rejected(app: triagemq.App, triagemq_url: str) -> None:

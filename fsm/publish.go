@@ -258,6 +258,9 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 	if plan.routed == 0 && s.doubtsDrops() {
 		s.setPublishAside(ch.session.vhost, *m, plan.cc.flags, dropUnroutable)
 	}
+	if !found.Debounce {
+		plan.series.isRead = true // It has no x-debounce-id, so there is nothing to search for.
+	}
 	mayBeRetry := found.Debounce || s.running.HasWatched(plan.vhost.name)
 	isSettled := mayBeRetry && applyRetryRule(s, ch, plan, found)
 	if found.Batch && !isSettled {

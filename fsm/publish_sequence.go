@@ -33,19 +33,17 @@ type Sequence struct {
 // content.Summary.Sequence). headers is the validated, encoded table. If the headers are invalid,
 // fault describes the problem.
 func SequenceOf(headers []byte) (seq Sequence, fault string) {
-	id, found := content.Find(headers, content.HeaderProducerID)
+	id, epoch, number := content.FindSequence(headers)
 	text, isText := id.Text()
-	if !found || !isText || len(text) == 0 || len(text) > command.ShortStringBytesMax {
+	if !isText || len(text) == 0 || len(text) > command.ShortStringBytesMax {
 		return Sequence{}, fmt.Sprintf("%s must be a string of 1 to %d bytes", content.HeaderProducerID, command.ShortStringBytesMax)
 	}
-	number, _ := content.Find(headers, content.HeaderProducerSeq)
 	n, ok := number.Integer()
 	if !ok || n < 1 {
 		return Sequence{}, content.HeaderProducerSeq + " must be a positive integer"
 	}
-	epoch, found := content.Find(headers, content.HeaderProducerEpoch)
 	e, ok := epoch.Integer()
-	if found && (!ok || e < 0) {
+	if epoch.Exists() && (!ok || e < 0) {
 		return Sequence{}, content.HeaderProducerEpoch + " must be a non-negative integer"
 	}
 	return Sequence{Producer: text, Epoch: uint64(e), Number: uint64(n)}, ""

@@ -13,19 +13,66 @@ type Value struct {
 // allocating. The table must include its length prefix and must have been validated by Scan or
 // ScanTable.
 func Find(table []byte, name string) (v Value, ok bool) {
-	r := reader{rest: table}
-	body, err := r.nested(1)
-	for err == nil && len(body.rest) > 0 {
-		var fieldName []byte
-		if fieldName, err = body.short(); err != nil {
-			break
+	for fields := fieldsOf(table); ; {
+		valueAt, end := fieldBounds(fields)
+		if end == 0 {
+			return Value{}, false
 		}
-		field := body.rest
-		if err = body.skipValue(1); err == nil && string(fieldName) == name {
-			return valueOf(field[:len(field)-len(body.rest)]), true
+		if string(fields[1:valueAt]) == name {
+			return valueOf(fields[valueAt:end]), true
 		}
+		fields = fields[end:]
 	}
-	return Value{}, false
+}
+
+// FindSequence is like Find for HeaderProducerID, HeaderProducerEpoch and HeaderProducerSeq, but
+// reads the table only once.
+func FindSequence(table []byte) (id, epoch, number Value) {
+	for fields := fieldsOf(table); ; {
+		valueAt, end := fieldBounds(fields)
+		if end == 0 {
+			return id, epoch, number
+		}
+		switch name := fields[1:valueAt]; {
+		case string(name) == HeaderProducerID && !id.Exists():
+			id = valueOf(fields[valueAt:end])
+		case string(name) == HeaderProducerEpoch && !epoch.Exists():
+			epoch = valueOf(fields[valueAt:end])
+		case string(name) == HeaderProducerSeq && !number.Exists():
+			number = valueOf(fields[valueAt:end])
+		}
+		fields = fields[end:]
+	}
+}
+
+// fieldsOf returns the fields of a table, or nil if the table is missing or truncated.
+func fieldsOf(table []byte) []byte {
+	r := reader{rest: table}
+	fields, _ := r.long()
+	return fields
+}
+
+// fieldBounds returns where the type of the first field is, and where that field ends. end is 0 if
+// there is no complete field. It is much faster than reader.skipValue, because it validates neither
+// types nor nested values.
+func fieldBounds(fields []byte) (valueAt, end int) {
+	if len(fields) == 0 || 1+int(fields[0]) >= len(fields) {
+		return 0, 0
+	}
+	valueAt = 1 + int(fields[0])
+	typ, payload := fields[valueAt], fields[valueAt+1:]
+	size := uint64(fixedSize(typ))
+	switch typ {
+	case typeString, typeBytes, typeTable, typeArray:
+		if len(payload) < 4 {
+			return 0, 0
+		}
+		size = 4 + uint64(binary.BigEndian.Uint32(payload))
+	}
+	if size > uint64(len(payload)) {
+		return 0, 0
+	}
+	return valueAt, valueAt + 1 + int(size)
 }
 
 func valueOf(field []byte) Value {
@@ -35,6 +82,9 @@ func valueOf(field []byte) Value {
 	}
 	return v
 }
+
+// Exists reports whether the field was found. A void field exists.
+func (v Value) Exists() bool { return v.typ != 0 }
 
 // Text returns the value of a string. It also accepts a byte array, which some clients send for
 // strings.
@@ -138,22 +188,21 @@ func appendWithout(dst, properties []byte, removed specialHeaders) []byte {
 			_, err = r.short()
 		}
 	}
-	start := len(dst)
-	dst = append(dst, properties[:len(properties)-len(r.rest)]...)
-	body, err := r.nested(1)
-	dst, at := beginLong(dst)
-	for err == nil && len(body.rest) > 0 {
-		field := body.rest
-		var name []byte
-		if name, err = body.short(); err == nil {
-			err = body.skipValue(1)
-		}
-		if classifyHeader(name)&removed == 0 {
-			dst = append(dst, field[:len(field)-len(body.rest)]...)
-		}
-	}
+	head := properties[:len(properties)-len(r.rest)]
+	fields, err := r.long()
 	if err != nil {
-		return append(dst[:start], properties...) // unreachable for valid properties
+		return append(dst, properties...) // unreachable for valid properties
+	}
+	dst, at := beginLong(append(dst, head...))
+	for {
+		valueAt, end := fieldBounds(fields)
+		if end == 0 {
+			break
+		}
+		if classifyHeader(fields[1:valueAt])&removed == 0 {
+			dst = append(dst, fields[:end]...)
+		}
+		fields = fields[end:]
 	}
 	return append(endLong(dst, at), r.rest...)
 }

@@ -116,9 +116,8 @@ func (s *State) AcksCanWait(item []byte, batchesMax uint64) bool {
 	return checked != nil
 }
 
-// CountWork returns the number of publishes in an encoded log item, and the number of its acks that
-// may let a ready message be delivered. As with AcksCanWait, the result only affects when batches
-// are proposed.
+// CountWork returns the number of publishes in an encoded log item, and the number of its acks from
+// channels that are behind. As with AcksCanWait, the result only affects when batches are proposed.
 func (s *State) CountWork(item []byte) (publishes, awaitedAcks int) {
 	batch, ok := command.DecodeBatch(item)
 	record := s.origins[batch.Origin.Node]
@@ -139,14 +138,27 @@ func (s *State) CountWork(item []byte) (publishes, awaitedAcks int) {
 		if kind != command.KindAck {
 			continue
 		}
-		if ch := record.channel(ref); ch != checked {
-			checked, isAwaited = ch, ch != nil && ch.needsCredit()
+		if !checked.accepts(ref) {
+			checked = record.channel(ref)
+			isAwaited = checked != nil && checked.isBehind()
 		}
 		if isAwaited {
 			awaitedAcks++
 		}
 	}
 	return publishes, awaitedAcks
+}
+
+// isBehind reports whether a queue of the channel has more ready messages than the channel can
+// take in return for acknowledging all that it holds. Consumers that keep up often leave a few
+// messages ready, because one log entry brings many at once.
+func (ch *channel) isBehind() bool {
+	for _, c := range ch.consumers {
+		if c.queue.ready() > ch.unacked.Live() {
+			return true
+		}
+	}
+	return false
 }
 
 // needsCredit reports whether credit returned on the channel could lead to a delivery now.

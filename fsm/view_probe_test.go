@@ -66,7 +66,7 @@ func TestAcksCanWaitUnlessAMessageNeedsTheirCredit(t *testing.T) {
 	}
 }
 
-func TestCountWorkCountsOnlyAcksThatAMessageWaitsFor(t *testing.T) {
+func TestCountWorkCountsOnlyAcksThatABacklogWaitsFor(t *testing.T) {
 	d := newDriver(t)
 	polling := command.Ref{Conn: 1, Channel: 2, Incarnation: 1}
 	d.declare("q", nil)
@@ -89,7 +89,9 @@ func TestCountWorkCountsOnlyAcksThatAMessageWaitsFor(t *testing.T) {
 	d.publishMany("q", 1)
 	check("a batch while no message is ready", batch, 3, 0)
 	d.publishMany("q", 1) // the consumer has no credit for this one
-	check("a batch while a message is ready", batch, 3, 2)
+	check("a batch whose acks clear the backlog", batch, 3, 0)
+	d.publishMany("q", 1)
+	check("a batch whose acks leave a backlog", batch, 3, 2)
 	check("a batch of an unknown node", command.AppendBatch(nil, command.Origin{Node: "other", Boot: 1}, 1, commands), 0, 0)
 	check("a tick", command.AppendTick(nil), 0, 0)
 }

@@ -86,8 +86,8 @@ type Duties interface {
 	// applied. The log may then hold the item briefly, so that it shares an entry with the next
 	// one. It is called on the goroutine that calls Seal.
 	CanWait(item []byte) bool
-	// CountWork returns the number of publishes in an item, and the number of acks that may let a
-	// waiting message be delivered. It is called on the goroutine that calls Seal.
+	// CountWork returns the number of publishes in an item, and the number of acks from consumers
+	// that have a backlog. It is called on the goroutine that calls Seal.
 	CountWork(item []byte) (publishes, awaitedAcks int)
 	// LargestCommand returns the size of the largest part of an item that its client could not have
 	// sent in smaller pieces. It is called on the goroutine that calls Seal.

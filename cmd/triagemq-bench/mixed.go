@@ -20,6 +20,7 @@ func mixed(ctx context.Context, c *harness.Cluster, o options) error {
 	for name, arguments := range map[string]amqp.Table{
 		"steady": nil,
 		"jobs":   nil,
+		"sdk":    nil,
 		"keys":   {"x-key-from": "header:" + bench.KeyHeader},
 		"stream": {"x-queue-type": "stream"},
 	} {
@@ -34,7 +35,9 @@ func mixed(ctx context.Context, c *harness.Cluster, o options) error {
 	plain, stream := o.newCrowd(c.Nodes, queue), o.newCrowd(c.Nodes, "stream")
 	typed := o.newCrowd(c.Nodes, "jobs")
 	typed.Load.Jobs = new(bench.JobIDs)
-	for _, crowd := range []bench.Crowd{steady, plain, typed, keyed, stream, o.sqsCrowd(c.Nodes, "sqs")} {
+	numbered := o.newCrowd(c.Nodes, "sdk")
+	numbered.Client = bench.SDK{} // Like all of our libraries, it sends producer sequences.
+	for _, crowd := range []bench.Crowd{steady, plain, typed, numbered, keyed, stream, o.sqsCrowd(c.Nodes, "sqs")} {
 		_, err := cpuPerMessage(ctx, c, o, crowd)
 		if err != nil {
 			return err

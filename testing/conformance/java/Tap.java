@@ -113,7 +113,12 @@ public class Tap extends RunListener {
         URI uri = URI.create(System.getenv("CONTROL_URL") + "/keep-leader");
         HttpRequest request = HttpRequest.newBuilder(uri).timeout(Duration.ofMillis(CLASS_MILLIS))
             .POST(HttpRequest.BodyPublishers.noBody()).build();
-        return HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.ofInputStream()).body();
+        HttpResponse<InputStream> response =
+            HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.ofInputStream());
+        if (response.statusCode() != 200) {
+            throw new IOException(uri + " answered with the status " + response.statusCode());
+        }
+        return response.body();
     }
 
     public static void main(String[] classes) throws Exception {

@@ -34,8 +34,8 @@ type Sequence struct {
 // fault describes the problem.
 func SequenceOf(headers []byte) (seq Sequence, fault string) {
 	id, epoch, number := content.FindSequence(headers)
-	text, isText := id.Text()
-	if !isText || len(text) == 0 || len(text) > command.ShortStringBytesMax {
+	text, _ := id.Text()
+	if len(text) == 0 || len(text) > command.ShortStringBytesMax {
 		return Sequence{}, fmt.Sprintf("%s must be a string of 1 to %d bytes", content.HeaderProducerID, command.ShortStringBytesMax)
 	}
 	n, ok := number.Integer()

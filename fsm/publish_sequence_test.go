@@ -226,3 +226,18 @@ func TestOrderedSequencesAllocateNothing(t *testing.T) {
 		t.Errorf("record made %v allocations and keeps %d words, want 0 and at most 1", n, cap(known.words))
 	}
 }
+
+func TestSequenceOfNamesTheInvalidHeader(t *testing.T) {
+	valid := table(content.HeaderProducerID, "p", content.HeaderProducerEpoch, int32(0), content.HeaderProducerSeq, int32(1))
+	for name, values := range map[string][]any{
+		content.HeaderProducerID:    {"", strings.Repeat("p", command.ShortStringBytesMax+1), int32(1)},
+		content.HeaderProducerEpoch: {"1", nil, int32(-1)},
+		content.HeaderProducerSeq:   {"1", int32(0)},
+	} {
+		for _, value := range values {
+			if _, fault := SequenceOf(valid.With(name, value).Append(nil)); !strings.HasPrefix(fault, name) {
+				t.Errorf("%s = %#v: the fault is %q, want one that names the header", name, value, fault)
+			}
+		}
+	}
+}

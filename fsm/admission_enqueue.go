@@ -40,7 +40,7 @@ type enqueueOptions struct {
 
 	expiresMillis int64         // deadline carried over from another queue, or 0
 	source        store.Message // the stored message that has the body, or 0 for a new message
-	sourceEntry   store.Entry   // the message whose attachments and request it inherits, or 0
+	sourceEntry   store.Entry   // the message whose attachments and idempotency key it inherits, or 0
 }
 
 // delayMillis returns the message's SQS delay in a queue.

@@ -134,6 +134,7 @@ func release(s *State, b *batch.Batch, gen *generation, e store.Entry, outcome b
 	a.enqueueOptions = enqueueOptions{priority: found.Priority, ttlMillis: ttlOf(&found), flags: flagsOf(info.ID), source: info.Message}
 	a.dueTimes.ownMillis = dueMillis
 	a.links = takeLinks(s, e, linkOf(s, e).state())
+	a.request = notedRequest(s, e)
 	s.admit(&a)
 	s.enqueue(&a)
 	if s.env.Level >= feature.LimitsFromDueTime {

@@ -55,7 +55,7 @@ func cancelJob(s *State, ses *session, e store.Entry, isBound bool) command.Canc
 		s.running.Cancel(ses.vhost.name, info.Hold.Delivery, ses.User)
 		s.unique.Forget(info.ID)
 		freeRunningID(s, s.generations[info.Queue], &info)
-		freeRequest(s, s.generations[info.Queue], e)
+		freeRequest(s, ses.vhost, e)
 		watchJob(s, ses.vhost, e) // so that the cancellation also covers a retry
 		return command.CancelMarked
 	}
@@ -68,7 +68,6 @@ func cancelJob(s *State, ses *session, e store.Entry, isBound bool) command.Canc
 func cancelQueued(s *State, gen *generation, e store.Entry, user string) {
 	info := s.store.Info(e)
 	s.env.Budget--
-	freeRequest(s, gen, e)
 	removeCanceled(s, gen, e, departure{canceledBy: user, wasRead: freeWindowIDs(s, gen, &info)})
 	s.dropIfEmpty(gen)
 }
@@ -89,6 +88,7 @@ func endIfCanceled(s *State, gen *generation, e store.Entry, info *store.Info, e
 
 func removeCanceled(s *State, gen *generation, e store.Entry, d departure) {
 	d.reason = dropCanceled
+	freeRequest(s, gen.vhost, e)
 	s.remove(gen, e, d)
 	if gen.queue != nil {
 		s.scheduleDispatch(gen.queue) // The job may have held up its key or a poison candidate.

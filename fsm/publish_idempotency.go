@@ -17,7 +17,7 @@ import (
 // An application that sends a key with every job would otherwise be refused for most of a day.
 //
 // A canceled job gives up its key, so that it can be enqueued again. The key is not stored in the
-// message, so the job's entry has its hash as a note, which follows the job to other queues.
+// message, so the entry stores the key's hash in two notes. Moves and dead letters copy them.
 
 const (
 	// idempotencyMillis is how long a key is kept if the window has room.
@@ -94,8 +94,8 @@ func rememberRequest(s *State, v *vhost, id dedupID, receipt Receipt) {
 
 // appendRequest adds an element to the window, in place of the oldest one if there is no room.
 //
-// A cancellation cannot be refused, so its element may exceed the limit. Each later element then
-// replaces two, until the window fits again.
+// A cancellation cannot be refused, so it may push the window over its limit. Each later call then
+// removes two old elements, until the window is within the limit.
 func appendRequest(s *State, v *vhost, id dedupID, owner idOwner, receipt Receipt) {
 	w := v.requests
 	for range 2 {
@@ -108,7 +108,8 @@ func appendRequest(s *State, v *vhost, id dedupID, owner idOwner, receipt Receip
 	s.env.MarkDirty(w)
 }
 
-// noteRequest gives a new entry the idempotency key of its arrival, or else that of its source.
+// noteRequest stores the hash of an arrival's idempotency key in its new entry. A copy inherits the
+// hash from its source entry.
 func noteRequest(s *State, gen *generation, e store.Entry, a *arrival) {
 	if a.request != (dedupID{}) {
 		setNotedRequest(gen, e, a.request)
@@ -117,14 +118,18 @@ func noteRequest(s *State, gen *generation, e store.Entry, a *arrival) {
 	}
 }
 
-// freeRequest frees the idempotency key of a job that is being canceled. A running job loses its
-// note, so that a second cancellation cannot free the key of the job that has replaced it.
-func freeRequest(s *State, gen *generation, e store.Entry) {
+// freeRequest frees the idempotency key of a job that is being canceled, unless a later publish has
+// used that key again.
+func freeRequest(s *State, v *vhost, e store.Entry) {
 	id := notedRequest(s, e)
-	setNotedRequest(gen, e, dedupID{})
-	if gen.vhost != nil && hasRequest(s, gen.vhost, id) {
-		appendRequest(s, gen.vhost, id, idFreed, Receipt{})
+	if v == nil || !hasRequest(s, v, id) {
+		return
 	}
+	published := s.receiptOf(v.requests, id, Receipt{}).Sequence
+	if s.store.Info(e).ID.Less(published) {
+		return
+	}
+	appendRequest(s, v, id, idFreed, Receipt{})
 }
 
 // notedRequest returns the ID of a job's idempotency key, or the zero value if it has none.

@@ -15,6 +15,7 @@ func TestCancellationFreesTheIdempotencyKey(t *testing.T) {
 		running = func(d *batchDriver) { d.cancelJob("a", cancelMarked) }
 		toLater = applyStep(throughExchange("later", keyedJob("l", "7", headerDelay, int32(10))))
 		toBoth  = applyStep(throughExchange("amq.fanout", keyedJob("f", "7")))
+		reused  = applyStep(throughExchange("amq.fanout", keyedJob("g", "7")))
 	)
 	cancel := func(queue, id string) batchStep {
 		return func(d *batchDriver) { d.wantCancellation(cancellationOf(d.findJob(queue, id)), cancelRemoved) }
@@ -39,6 +40,16 @@ func TestCancellationFreesTheIdempotencyKey(t *testing.T) {
 		"again and again":          {a, cancel("q", "a"), b, cancel("q", "b"), c, a, has("c")},
 		"for a day from its reuse": {a, cancel("q", "a"), waitStep(10), b, waitStep(idempotencyMillis - 1), c, has("b")},
 		"only once":                {a, applyStep(getFrom("q")), running, b, running, c, has("a, b")},
+		"not for an older copy": {
+			fanoutStep("q", "done"), toBoth, cancel("q", "f"), reused, cancel("done", "f"), reused, has("g"),
+		},
+		"of a released completion job": {
+			applyStep(batchMember("done", "m"), keyedJob("a", "7", content.HeaderAfterBatch, "b")), workStep("done"),
+			has("a b succeeded 1/0/0/0"), cancel("q", "a"), b, has("b"),
+		},
+		"of a job that has replaced another": {
+			applyStep(ownSeriesJob("first"), ownSeriesJob("a", content.HeaderIdempotencyKey, "7")), cancel("q", "a"), b, has("b"),
+		},
 		"only of that job": {
 			a, applyStep(jobFor("q", "plain"), keyedJob("other", "8")), cancel("q", "plain"), cancel("q", "other"), b, has("a"),
 		},

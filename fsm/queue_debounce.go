@@ -79,7 +79,7 @@ func debounceKey(s *State, q *queue, a *arrival) (key jobkey.Key, ok bool) {
 // hasSeriesIn reports whether an arrival has an x-debounce-id that the queue's virtual host does
 // not ignore. It fills in a.series.
 func (a *arrival) hasSeriesIn(s *State, q *queue) bool {
-	// Every dead letter and moved message comes here. Searching is faster than parsing its headers.
+	// This runs for every dead letter and moved message, so a fast search comes before parsing.
 	if !a.series.isRead && bytes.Contains(a.content.Properties, []byte(content.HeaderDebounceID)) {
 		id, _ := nameHeader(headersOf(a.content.Properties), content.HeaderDebounceID)
 		a.series = arrivalSeries{exists: len(id) > 0, hash: hashID(id)}

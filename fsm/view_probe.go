@@ -149,9 +149,9 @@ func (s *State) CountWork(item []byte) (publishes, awaitedAcks int) {
 	return publishes, awaitedAcks
 }
 
-// isBehind reports whether a queue of the channel has more ready messages than the channel can
-// take in return for acknowledging all that it holds. Consumers that keep up often leave a few
-// messages ready, because one log entry brings many at once.
+// isBehind reports whether the ready messages in one of the channel's queues outnumber its unacked
+// messages. Consumers that keep up often leave a few messages ready, because one log entry brings
+// many at once.
 func (ch *channel) isBehind() bool {
 	for _, c := range ch.consumers {
 		if c.queue.ready() > ch.unacked.Live() {

@@ -52,8 +52,8 @@ func fieldsOf(table []byte) []byte {
 	return fields
 }
 
-// fieldBounds returns where the type of the first field is, and where that field ends. end is 0 if
-// there is no complete field. It is much faster than reader.skipValue, because it validates neither
+// fieldBounds returns the offsets of the first field's type byte and of that field's end. end is 0
+// if there is no complete field. It is faster than reader.skipValue, because it validates neither
 // types nor nested values.
 func fieldBounds(fields []byte) (valueAt, end int) {
 	if len(fields) == 0 || 1+int(fields[0]) >= len(fields) {

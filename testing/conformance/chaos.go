@@ -73,7 +73,7 @@ func (w *World) KillLeader(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.Logf("chaos: %s led, with %d clients; it is killed and started again", leader.Name, w.Front.Carried(leader.AMQP))
+	w.Logf("chaos: %s led, with %d clients; it is killed and started again", leader.Name, w.clients(leader))
 	return w.killAndStart(ctx, leader)
 }
 
@@ -88,15 +88,15 @@ func (w *World) LoseLeader(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.Front.Avoid(leader.AMQP)
-	defer w.Front.Avoid("")
-	w.http.Avoid(leader.HTTP)
-	defer w.http.Avoid("")
+	for balancer, backend := range w.backends(leader) {
+		balancer.Avoid(backend)
+		defer balancer.Avoid("")
+	}
 	if w.drained(ctx, leader) {
 		w.Logf("chaos: %s led, without clients; it is killed and started again", leader.Name)
 		return w.killAndStart(ctx, leader)
 	}
-	w.Logf("chaos: %s led, with %d clients; it is stopped until another leads", leader.Name, w.Front.Carried(leader.AMQP))
+	w.Logf("chaos: %s led, with %d clients; it is stopped until another leads", leader.Name, w.clients(leader))
 	leader.Pause()
 	_, err = w.Cluster.AwaitLeader(ctx, leader)
 	leader.Resume()
@@ -118,9 +118,22 @@ func (w *World) drained(ctx context.Context, n *harness.Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
 	return harness.Poll(ctx, func() error {
-		if w.Front.Carried(n.AMQP)+w.http.Carried(n.HTTP) > 0 {
+		if w.clients(n) > 0 {
 			return errors.New("has clients")
 		}
 		return nil
 	}) == nil
+}
+
+// backends returns a node's address in each balancer whose clients LoseLeader keeps connected.
+func (w *World) backends(n *harness.Node) map[*Balancer]string {
+	return map[*Balancer]string{w.Front: n.AMQP, w.http: n.HTTP, w.sqs: n.SQS}
+}
+
+// clients returns the number of connections that those balancers carry to a node.
+func (w *World) clients(n *harness.Node) (count int) {
+	for balancer, backend := range w.backends(n) {
+		count += balancer.Carried(backend)
+	}
+	return count
 }

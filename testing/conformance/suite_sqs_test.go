@@ -31,7 +31,8 @@ var (
 // themselves when their node is killed.
 func sqsSuites() []Suite {
 	all := []Suite{
-		suiteSQSGo(),
+		sqsGoTests("sqs-go", "-test.run=TestServerSDK").
+			Suite("Our tests of the aws-sdk-go-v2 that gocloud.dev pins", 0),
 		{
 			Name: "sqs-js", About: "Our tests of the AWS SDK for JavaScript and sqs-consumer",
 			Install: npmInstall("sqsjs"), Version: npmVersion("sqsjs", "@aws-sdk/client-sqs"),
@@ -56,15 +57,26 @@ func sqsSuites() []Suite {
 	for k := range all {
 		all[k].Alone, all[k].Reconnects, all[k].Short, all[k].Timeout = true, true, true, 8*time.Minute
 	}
-	return append(all, suiteTerraform())
+	return append(all, suiteSQSGoCloud(), suiteTerraform())
 }
 
-func suiteSQSGo() Suite {
-	const dir = "pubsub/awssnssqs"
+// suiteSQSGoCloud does not set Reconnects, because its tests expect each message exactly once and
+// within 30 seconds. If the client's node dies before it responds, the SDK repeats a send that was
+// stored, or a received message stays invisible for its timeout of 30 seconds.
+func suiteSQSGoCloud() Suite {
 	// The driver's tests skip this one by themselves, also on AWS, because it needs a topic.
 	const needsTopic = "TestServerDriver/^SQS$/TestSendReceiveTwo"
+	s := sqsGoTests("sqs-gocloud", "-test.run=TestServerDriver", "-test.skip="+needsTopic).
+		Suite("The tests of gocloud.dev's drivers for SQS, SNS and raw SNS", 8*time.Minute)
+	s.Alone = true
+	return s
+}
+
+// sqsGoTests returns the tests of testdata/gocloud_sqs_test.go that args select.
+func sqsGoTests(suite string, args ...string) goTests {
+	const dir = "pubsub/awssnssqs"
 	return goTests{
-		suite: "sqs-go", module: "gocloud.dev", version: "v0.49.0", dir: dir, args: []string{"-test.run=TestServer", "-test.skip=" + needsTopic}, levels: 3,
+		suite: suite, module: "gocloud.dev", version: "v0.49.0", dir: dir, args: args, levels: 3,
 		patch: func(module string) error {
 			harness, err := os.ReadFile("testdata/gocloud_sqs_test.go")
 			if err != nil {
@@ -72,7 +84,7 @@ func suiteSQSGo() Suite {
 			}
 			return os.WriteFile(filepath.Join(module, dir, "server_test.go"), harness, 0o644)
 		},
-	}.Suite("gocloud.dev's driver tests for SQS, SNS and raw SNS, and our tests of aws-sdk-go-v2", 0)
+	}
 }
 
 // condaPython is a conda environment with Python clients.

@@ -1,5 +1,6 @@
-// The suite sqs-go copies this file into gocloud.dev's package awssnssqs, whose driver constructors
-// are not exported. The package's own harness replays recorded traffic, and this one uses a server.
+// The suites sqs-go and sqs-gocloud copy this file into gocloud.dev's package awssnssqs, whose
+// driver constructors are not exported. The package's own harness replays recorded traffic, and
+// this one uses a server.
 
 package awssnssqs
 

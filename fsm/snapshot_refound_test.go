@@ -134,13 +134,15 @@ func serveNewCluster(t fataler, s *State) {
 	var commands []byte
 	commands = (&command.PutUser{Name: "operator", Tags: []string{"administrator"}}).Append(commands)
 	commands = (&command.PutPermission{VHost: "/", User: "operator", Configure: ".*", Write: ".*", Read: ".*"}).Append(commands)
-	commands = (&command.PutVHostLimits{VHost: "/", MaxConnections: command.NoLimit, MaxQueues: command.NoLimit}).Append(commands)
-	if s.IsLocked("/") { // A lock survives, and would refuse the session.
+	if s.IsLocked("/") { // A lock survives, and would refuse the limits and the session.
 		commands = (&command.LockVHost{Name: "/", Unlock: true}).Append(commands)
 	}
+	commands = (&command.PutVHostLimits{VHost: "/", MaxConnections: command.NoLimit, MaxQueues: command.NoLimit}).Append(commands)
 	commands = (&command.OpenSession{Ref: command.Ref{Conn: 1}, VHost: "/", User: "operator"}).Append(commands)
 	commands = (&command.OpenChannel{Ref: ref}).Append(commands)
-	// Remove expired messages first, because they cannot be delivered.
+	// Remove expired messages first, because they cannot be delivered. Refound defers the end of a
+	// retention period to the next millisecond.
+	s.Apply(s.applied+1, command.AppendEntry(nil, s.env.NowMillis+1, [][]byte{command.AppendTick(nil)}))
 	const ticksMax = 2000
 	first := s.applied
 	for due, ok := s.NextDeadline(); ok && due <= s.env.NowMillis; due, ok = s.NextDeadline() {
@@ -154,9 +156,8 @@ func serveNewCluster(t fataler, s *State) {
 		if q.Stream != nil {
 			continue // basic.get would close the session
 		}
-		// A rate or a paused key may hold back every message of a queue.
-		if queue := s.vhosts["/"].queues[q.Name]; queue.scheduler == nil || s.selectNext(queue, nil).entry != 0 {
-			want += min(q.Ready, 1)
+		if mustDeliver(s, s.vhosts["/"].queues[q.Name]) {
+			want++
 		}
 		if q.Paused {
 			commands = (&command.PauseQueue{Ref: ref, Name: q.Name, Resume: true}).Append(commands)
@@ -171,6 +172,19 @@ func serveNewCluster(t fataler, s *State) {
 	if int(got) < want && s.VHostNames()[0] == "/" {
 		t.Fatalf("deliveries after Refound = %d, want at least %d", got, want)
 	}
+}
+
+// mustDeliver reports whether a get is certain to find a message in q once q is not paused.
+func mustDeliver(s *State, q *queue) bool {
+	_, next, _ := s.frontMessage(q)
+	if q.scheduler != nil { // A rate or a paused key may hold back every message.
+		next = s.selectNext(q, nil).entry
+	}
+	if next == 0 {
+		return q.scheduler == nil && q.ready() > 0
+	}
+	// A get cancels a member of a canceled inner batch instead of delivering it.
+	return canceledInnerBatchOf(s, next) == nil
 }
 
 // deliveryCount is a Sink that counts deliveries.

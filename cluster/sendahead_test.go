@@ -77,11 +77,19 @@ func TestLargeCommandsAreSentAhead(t *testing.T) {
 			y.awaitApplied(command)
 			eventually(t, y.name+" to drop the applied command from its cache", func() bool { return !y.hasCached(command) })
 		}
-		// If the stream closed, the command was legitimately resent.
-		if sent := written.Load() - before; sent > int64(5*len(command)/2) && !isClosed(s.Done()) {
+		// The command is legitimately resent if the stream closed or a node missed its grace period.
+		resent := isClosed(s.Done()) || x.hasGivenUpOnAPeer()
+		if sent := written.Load() - before; sent > int64(5*len(command)/2) && !resent {
 			t.Errorf("%d bytes were written to send a command of %d bytes to two nodes, want at most 2.5 times its size", sent, len(command))
 		}
 	}
+}
+
+// hasGivenUpOnAPeer reports whether SendAhead has ever stopped waiting for a slow node.
+func (x *testNode) hasGivenUpOnAPeer() bool {
+	x.group.slowPeers.mu.Lock()
+	defer x.group.slowPeers.mu.Unlock()
+	return len(x.group.slowPeers.markedAt) > 0
 }
 
 // hasCached reports whether the node's cache of commands sent ahead holds command.

@@ -54,12 +54,25 @@ func TestRootBulkWork(t *testing.T) {
 			}
 
 			check(t, n3.Start())
-			check(t, m.c.AwaitReady(within(t, 5*time.Minute), n3))
+			m.awaitReplay(n3, must(n1.Applied(t.Context()))(t))
+			check(t, m.c.AwaitReady(within(t, 2*time.Minute), n3))
 			check(t, m.c.AwaitEqualDigests(within(t, 5*time.Minute)))
 			m.checkAlive()
 			t.Log(m.peaks())
 		})
 	}
+}
+
+// awaitReplay waits until a restarted node has applied the log up to the index goal.
+func (m *memoryRun) awaitReplay(n *harness.Node, goal uint64) {
+	m.Helper()
+	var applied uint64
+	m.awaitWhileRising("applied entries", func() int64 { return int64(applied) }, func() (err error) {
+		if applied, err = n.Applied(m.Context()); err == nil && applied < goal {
+			return fmt.Errorf("%s has not reached the index %d", n.Name, goal)
+		}
+		return err
+	})
 }
 
 // fill publishes count copies of a message to the run's queue.

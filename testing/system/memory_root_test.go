@@ -302,20 +302,26 @@ func (m *memoryRun) drain() {
 	m.Logf("consumed %d messages in %.1f s, and the publishers resumed and reached %d confirms; %s", m.drained.Load(), time.Since(began).Seconds(), m.confirmed.Load(), m.peaks())
 }
 
-// awaitWhileDraining waits until condition returns nil. A backlog can have over a million messages,
-// so the test fails only if the consumers stall, and not if the machine is slow.
+// awaitWhileDraining waits until condition returns nil, for as long as messages are consumed.
 func (m *memoryRun) awaitWhileDraining(condition func() error) {
 	m.Helper()
+	m.awaitWhileRising("consumed messages", m.drained.Load, condition)
+}
+
+// awaitWhileRising waits until condition returns nil. A backlog can have over a million messages,
+// so the test fails only if count stalls, and not if the machine is slow.
+func (m *memoryRun) awaitWhileRising(what string, count func() int64, condition func() error) {
+	m.Helper()
 	const stallMax = 3 * time.Minute
-	drained, progressed := m.drained.Load(), time.Now()
+	highest, progressed := count(), time.Now()
 	check(m.T, harness.Poll(m.Context(), func() error {
 		m.checkAlive()
-		if now := m.drained.Load(); now > drained {
-			drained, progressed = now, time.Now()
+		if now := count(); now > highest {
+			highest, progressed = now, time.Now()
 		}
 		err := condition()
 		if err != nil && time.Since(progressed) > stallMax {
-			m.Fatalf("no message was consumed for %v: %v", stallMax, err)
+			m.Fatalf("the number of %s has stayed at %d for %v: %v", what, highest, stallMax, err)
 		}
 		return err
 	}))

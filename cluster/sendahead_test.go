@@ -77,7 +77,7 @@ func TestLargeCommandsAreSentAhead(t *testing.T) {
 			y.awaitApplied(command)
 			eventually(t, y.name+" to drop the applied command from its cache", func() bool { return !y.hasCached(command) })
 		}
-		// The command is legitimately resent if the stream closed or a node missed its grace period.
+		// The command is resent if the stream closed or a node missed its grace period.
 		resent := isClosed(s.Done()) || x.hasGivenUpOnAPeer()
 		if sent := written.Load() - before; sent > int64(5*len(command)/2) && !resent {
 			t.Errorf("%d bytes were written to send a command of %d bytes to two nodes, want at most 2.5 times its size", sent, len(command))

@@ -57,12 +57,22 @@ func replaceInFile(file string, changes ...string) error {
 }
 
 // suiteStreadway runs the tests of amqp091-go's predecessor, which many programs still use.
+//
+// This client can publish on a channel after it has sent channel.close-ok, and a broker then closes
+// the connection. The patch marks the channel as closed first, as amqp091-go does.
 func suiteStreadway() Suite {
-	return goTests{suite: "streadway-amqp", module: "github.com/streadway/amqp", version: "v1.1.0", tags: "integration", levels: 1,
-		// TestTLSHandshake is skipped. It needs no broker, and panics because it logs after the
-		// test has ended.
-		patch: patchGoClient(manyChannels, fewerChannels), args: []string{"-test.skip=^TestTLSHandshake$"}}.
-		Suite("The client's own tests, including its integration tests", 4*time.Minute)
+	const closeOK = "ch.send(&channelCloseOk{})"
+	return goTests{
+		suite: "streadway-amqp", module: "github.com/streadway/amqp", version: "v1.1.0", tags: "integration", levels: 1,
+		// TestTLSHandshake needs no broker, and panics because it logs after the test has ended.
+		args: []string{"-test.skip=^TestTLSHandshake$"},
+		patch: func(dir string) error {
+			return errors.Join(
+				patchGoClient(manyChannels, fewerChannels)(dir),
+				replaceInFile(filepath.Join(dir, "channel.go"), closeOK, "atomic.StoreInt32(&ch.closed, 1); "+closeOK),
+			)
+		},
+	}.Suite("The client's own tests, including its integration tests", 4*time.Minute)
 }
 
 // suiteWatermill runs Watermill's tests of its publishers and subscribers. With -test.short, a test

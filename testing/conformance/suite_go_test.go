@@ -72,7 +72,7 @@ func suiteStreadway() Suite {
 				replaceInFile(filepath.Join(dir, "channel.go"), closeOK, "atomic.StoreInt32(&ch.closed, 1); "+closeOK),
 			)
 		},
-	}.Suite("The client's own tests, including its integration tests", 4*time.Minute)
+	}.Suite("The client's own tests, with a patch that stops it from publishing on a closed channel", 4*time.Minute)
 }
 
 // suiteWatermill runs Watermill's tests of its publishers and subscribers. With -test.short, a test

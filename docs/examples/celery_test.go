@@ -66,3 +66,18 @@ func TestCeleryWorkerKeepsWorking(t *testing.T) {
 
 	python(`app.conf.task_always_eager = True; print(catalog.delay(1).state)`, "SUCCESS\n")
 }
+
+// TestCeleryPublishesAfterAChannelError sends a task that is too large, so that the broker closes
+// the channel. Without the example's open_channel, py-amqp waits forever for the next confirm.
+func TestCeleryPublishesAfterAChannelError(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), pageTimeout)
+	defer cancel()
+	a := startCeleryApp(ctx, t, "direct")
+	a.run(t, `import unittest, amqp, shop`)
+	a.run(t, `shop.welcome.delay("ada")`)
+	a.run(t, `with unittest.TestCase().assertRaisesRegex(amqp.PreconditionFailed, "message size"): `+
+		`shop.welcome.delay("x" * (17 << 20))`)
+	a.run(t, `shop.welcome.apply_async(["bob"], task_id="after-error")`)
+	awaitJob(ctx, t, a.node, "after-error", reportedJob{State: "ready"})
+}

@@ -4,6 +4,7 @@ import re
 import sys
 import time
 
+from amqp import Channel
 from amqp.exceptions import MessageNacked
 from celery import Celery, current_task, signals
 from celery.exceptions import Reject
@@ -21,6 +22,14 @@ app.conf.update(
     worker_prefetch_multiplier=1,  # Urgent tasks cannot overtake prefetched ones, so prefetch few.
     broker_connection_max_retries=None,
 )
+
+
+def open_channel(channel, original=Channel.open):
+    channel._confirm_selected = False  # py-amqp must turn confirms on again on a reopened channel.
+    return original(channel)
+
+
+Channel.open = open_channel
 
 logger = get_task_logger(__name__)
 

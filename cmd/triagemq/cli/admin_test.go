@@ -85,6 +85,8 @@ func TestChangesKeepOtherSettings(t *testing.T) {
 		step{"vhost set v", exit.Usage, "nothing to change"},
 		step{"vhost set v --description=", exit.OK, ""},
 		step{"vhost show v", exit.OK, "Description - Tags a,b Default queue type quorum Tracing true"},
+		step{"vhost set v --default-queue-type stream", exit.OK, "Updated"},
+		step{"vhost show v", exit.OK, "Default queue type stream"},
 	)
 }
 

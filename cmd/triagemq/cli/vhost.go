@@ -38,7 +38,7 @@ func vhostCommand() Command {
 // saveVHost implements both add and set. Only add creates a virtual host.
 func saveVHost(in *Invocation) error {
 	cmd := in.newAPICommand()
-	queueType := optionalFlag(cmd.fs, "default-queue-type", "`type` of queues that are declared without one: classic or quorum")
+	queueType := optionalFlag(cmd.fs, "default-queue-type", "`type` of queues that are declared without one: classic, quorum or stream")
 	settings := map[string]*optionalValue{
 		"description":        optionalFlag(cmd.fs, "description", "`text` that describes the virtual host"),
 		"tags":               optionalFlag(cmd.fs, "tags", "comma-separated `tags`"),
@@ -52,7 +52,7 @@ func saveVHost(in *Invocation) error {
 	if err != nil {
 		return err
 	}
-	if err := flags.OneOf("default-queue-type", queueType.value, "classic", "quorum"); err != nil && queueType.given {
+	if err := flags.OneOf("default-queue-type", queueType.value, "classic", "quorum", "stream"); err != nil && queueType.given {
 		return exit.UsageErrorf("%w", err)
 	}
 	if in.Command.Name == "set" && len(body) == 0 && !settings["description"].given && !settings["tags"].given && !queueType.given {

@@ -21,11 +21,25 @@ const (
 // WalkMessages calls f for the messages of a queue, starting at from, until f returns false or ctx
 // ends. It returns the position at which to continue. ok is false if the queue does not exist.
 //
-// The queue keeps working during the walk. Messages that are added or removed meanwhile may or may
-// not be visited, and all others are visited exactly once. f runs with the state locked and must be
-// fast.
+// The queue keeps working during the walk. A message that keeps its state is visited exactly once.
+// One that is added, is removed, is delivered or becomes due meanwhile may be missed or visited
+// again, so a search should use SweepMessages. f runs with the state locked and must be fast.
 func (n *Node) WalkMessages(ctx context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(m *fsm.MessageView) bool) (next fsm.MessagePosition, ok bool) {
 	return n.walker.walk(ctx, queue, from, f)
+}
+
+// SweepMessages is like WalkMessages, but misses no message that stays in the queue. It keeps no
+// particular order, and may visit a message again after it was requeued. atEnd is false if f or ctx
+// has stopped it.
+func (n *Node) SweepMessages(
+	ctx context.Context, queue fsm.ObjectName, sweep fsm.MessageSweep, f func(m *fsm.MessageView) bool,
+) (atEnd, ok bool) {
+	step := func(s *fsm.State, visit func(*fsm.MessageView) bool) (bool, bool) {
+		return s.SweepMessages(queue, &sweep, walkChunkMessages, visit)
+	}
+	w := messageWalk{replica: n.walker.replica, step: step, visit: f}
+	n.walker.run(ctx, &w)
+	return w.atEnd, !w.noQueue
 }
 
 // walker lets the walks over messages and keys take turns.
@@ -40,11 +54,38 @@ func newWalker(r *replica) *walker { return &walker{replica: r, slot: make(chan 
 func (k *walker) walk(
 	ctx context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(m *fsm.MessageView) bool,
 ) (next fsm.MessagePosition, ok bool) {
-	w := messageWalk{replica: k.replica, queue: queue, position: from, visit: f, done: from.AtEnd()}
+	w := k.newWalk(queue, &from, f)
+	k.run(ctx, w)
+	return from, !w.noQueue
+}
+
+// walkWithoutPause is like walk, but does not wait for other walks. The caller must keep
+// the walk short.
+func (k *walker) walkWithoutPause(
+	_ context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(m *fsm.MessageView) bool,
+) (next fsm.MessagePosition, ok bool) {
+	w := k.newWalk(queue, &from, f)
+	for !w.done {
+		w.runSlice()
+	}
+	return from, !w.noQueue
+}
+
+// newWalk returns a walk that advances position.
+func (k *walker) newWalk(queue fsm.ObjectName, position *fsm.MessagePosition, f func(m *fsm.MessageView) bool) *messageWalk {
+	step := func(s *fsm.State, visit func(*fsm.MessageView) bool) (atEnd, exists bool) {
+		*position, exists = s.WalkMessages(queue, *position, walkChunkMessages, visit)
+		return position.AtEnd(), exists
+	}
+	return &messageWalk{replica: k.replica, step: step, visit: f, done: position.AtEnd()}
+}
+
+// run runs a walk in time slices, until it is done or ctx ends.
+func (k *walker) run(ctx context.Context, w *messageWalk) {
 	for !w.done && ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-			return w.position, true
+			return
 		case k.slot <- struct{}{}:
 		}
 		w.runSlice()
@@ -53,29 +94,17 @@ func (k *walker) walk(
 		}
 		<-k.slot
 	}
-	return w.position, !w.noQueue
 }
 
-// walkWithoutPause is like walk, but does not wait for other walks. The caller must keep
-// the walk short.
-func (k *walker) walkWithoutPause(
-	_ context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(m *fsm.MessageView) bool,
-) (next fsm.MessagePosition, ok bool) {
-	w := messageWalk{replica: k.replica, queue: queue, position: from, visit: f, done: from.AtEnd()}
-	for !w.done {
-		w.runSlice()
-	}
-	return w.position, !w.noQueue
-}
-
-// messageWalk holds the state of one WalkMessages call.
+// messageWalk holds the state of one call of WalkMessages or SweepMessages.
 type messageWalk struct {
-	replica  *replica
-	queue    fsm.ObjectName
-	position fsm.MessagePosition
-	visit    func(m *fsm.MessageView) bool
-	done     bool
-	noQueue  bool
+	replica *replica
+	// step visits the next chunk of messages, with the state locked.
+	step    func(s *fsm.State, visit func(m *fsm.MessageView) bool) (atEnd, exists bool)
+	visit   func(m *fsm.MessageView) bool
+	done    bool
+	atEnd   bool
+	noQueue bool
 }
 
 func (w *messageWalk) runSlice() {
@@ -86,12 +115,12 @@ func (w *messageWalk) runSlice() {
 
 // readChunk visits as many messages as one acquisition of the state's lock allows.
 func (w *messageWalk) readChunk(s *fsm.State) {
-	size, exists := 0, false
-	w.position, exists = s.WalkMessages(w.queue, w.position, walkChunkMessages, func(m *fsm.MessageView) bool {
+	size := 0
+	atEnd, exists := w.step(s, func(m *fsm.MessageView) bool {
 		w.done = !w.visit(m)
 		size += len(m.Body)
 		return !w.done && size < walkChunkBytes
 	})
-	w.noQueue = !exists
-	w.done = w.done || !exists || w.position.AtEnd()
+	w.atEnd, w.noQueue = atEnd, !exists
+	w.done = w.done || !exists || atEnd
 }

@@ -48,3 +48,39 @@ func TestConcurrentWalksShareTime(t *testing.T) {
 		}
 	})
 }
+
+func TestSweepMessagesReportsWhyItEnded(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *memCluster) {
+		n := c.nodes[0].node
+		s, _ := openSession(t, n)
+		must(t, s.Submit(t.Context(), (&command.DeclareQueue{Ref: ref(s), Name: "q", Durable: true}).Append(nil)))
+		const messages = 2 * walkChunksPerSlice * walkChunkMessages
+		for range messages {
+			publish(t, s, 0)
+		}
+		time.Sleep(time.Second)
+		canceled, cancel := context.WithCancel(t.Context())
+		cancel()
+		for name, c := range map[string]struct {
+			ctx           context.Context
+			queue         string
+			proceeds      bool
+			visits        int
+			atEnd, exists bool
+		}{
+			"at the end":            {t.Context(), "q", true, messages, true, true},
+			"when the caller stops": {t.Context(), "q", false, 1, false, true},
+			"when its time is up":   {canceled, "q", true, 0, false, true},
+			"without a queue":       {t.Context(), "none", true, 0, false, false},
+		} {
+			visits := 0
+			atEnd, exists := n.SweepMessages(c.ctx, fsm.ObjectName{VHost: "/", Name: c.queue}, fsm.MessageSweep{}, func(*fsm.MessageView) bool {
+				visits++
+				return c.proceeds
+			})
+			if visits != c.visits || atEnd != c.atEnd || exists != c.exists {
+				t.Errorf("%s: SweepMessages() = %t, %t after %d messages, want %t, %t after %d", name, atEnd, exists, visits, c.atEnd, c.exists, c.visits)
+			}
+		}
+	})
+}

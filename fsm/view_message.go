@@ -108,12 +108,7 @@ func (s *State) WalkMessages(queue ObjectName, from MessagePosition, limit int, 
 	if q == nil {
 		return from, false
 	}
-	var m MessageView // reused, because a walk may visit a million messages
-	visit := func(e store.Entry, info store.Info) bool {
-		m.Info, m.Content = info, s.store.Unchecked(info.Message)
-		s.fillMessageView(&m, q, e)
-		return f(&m)
-	}
+	visit := s.messageVisitor(q, f)
 	if from.ByArrival && from.Section == store.SectionReady {
 		return s.walkByArrival(q, from, limit, visit), true
 	}
@@ -130,6 +125,16 @@ func (s *State) WalkMessages(queue ObjectName, from MessagePosition, limit int, 
 		from = from.startOf(q.generations[i+1])
 	}
 	return from, true
+}
+
+// messageVisitor returns a function that calls f with the view of an entry of q.
+func (s *State) messageVisitor(q *queue, f func(m *MessageView) bool) func(store.Entry, store.Info) bool {
+	var m MessageView // reused, because a walk may visit a million messages
+	return func(e store.Entry, info store.Info) bool {
+		m.Info, m.Content = info, s.store.Unchecked(info.Message)
+		s.fillMessageView(&m, q, e)
+		return f(&m)
+	}
 }
 
 // walkByArrival visits the ready and delayed messages of all of a queue's generations by ID. The
@@ -187,6 +192,21 @@ func (s *State) MessageAt(queue ObjectName, id store.ID, e store.Entry) (m Messa
 			m.Content = s.store.Unchecked(m.Message)
 			s.fillMessageView(&m, q, e)
 			return m, true
+		}
+	}
+	return m, false
+}
+
+// FindMessage returns the message with the given ID, whatever its state. ok is false if the queue
+// does not have it. Unless the message is ready or delayed, the search passes all unacked ones.
+func (s *State) FindMessage(queue ObjectName, id store.ID) (m MessageView, ok bool) {
+	q := s.findSource(queue)
+	if q == nil {
+		return m, false
+	}
+	for _, gen := range q.generations {
+		if e := gen.messages.Find([]store.Sought{{ID: id}})[0]; e != 0 {
+			return s.MessageAt(queue, id, e)
 		}
 	}
 	return m, false

@@ -1,6 +1,7 @@
 package browse
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm"
@@ -21,7 +22,7 @@ type Place struct {
 	Entry store.Entry
 }
 
-// Add adds a message.
+// Add adds a message. Adding it again has no effect.
 func (n *Newest) Add(m *fsm.MessageView) {
 	n.places = append(n.places, Place{m.ID, m.Entry})
 	if len(n.places) >= 2*n.Most { // amortizes the sorting and bounds the memory
@@ -31,11 +32,9 @@ func (n *Newest) Add(m *fsm.MessageView) {
 
 func (n *Newest) trim() {
 	slices.SortFunc(n.places, func(a, b Place) int {
-		if b.ID.Less(a.ID) {
-			return -1
-		}
-		return 1
+		return cmp.Or(cmp.Compare(b.ID.Index, a.ID.Index), cmp.Compare(b.ID.Ordinal, a.ID.Ordinal))
 	})
+	n.places = slices.CompactFunc(n.places, func(a, b Place) bool { return a.ID == b.ID })
 	n.places = n.places[:min(len(n.places), n.Most)]
 }
 

@@ -19,6 +19,9 @@ type Node interface {
 	WalkMessages(
 		ctx context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(m *fsm.MessageView) bool,
 	) (next fsm.MessagePosition, ok bool)
+	SweepMessages(
+		ctx context.Context, queue fsm.ObjectName, sweep fsm.MessageSweep, f func(m *fsm.MessageView) bool,
+	) (atEnd, ok bool)
 	ReadStream(serial uint64, from stream.Position) (*segment.Reader, error)
 	ReadBarrier(ctx context.Context) error
 	CutOff() (bool, <-chan struct{})

@@ -7,7 +7,6 @@ import (
 	"github.com/triagemq/triagemq/broker/browse"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/job"
-	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // sourcesPerLock is the number of queues that are described under one acquisition of the state's
@@ -25,26 +24,16 @@ func (s *search) findLive(t *target) (found []*Job) {
 		return len(found) <= JobsMax
 	}
 	for _, source := range s.sources() {
-		complete := s.walk(&source, visit)
+		atEnd, exists := s.node.SweepMessages(s.ctx, source.ObjectName, fsm.MessageSweep{}, visit)
 		if len(found) > JobsMax {
 			s.gaps.add(GapTooMany, "")
 			break
 		}
-		if !complete {
+		if exists && !atEnd {
 			s.gaps.add(GapQueuesUnfinished, source.Name)
 		}
 	}
 	return found
-}
-
-// walk visits the messages of a queue, and reports whether it has reached the end. A walk by
-// arrival ends with the unacked messages. It also starts with them, or it would miss a job that is
-// requeued while the walk is passing a backlog.
-func (s *search) walk(source *fsm.JobSource, visit func(*fsm.MessageView) bool) bool {
-	unacked := fsm.MessagePosition{ByArrival: true, Position: store.Position{Section: store.SectionHeld}}
-	s.node.WalkMessages(s.ctx, source.ObjectName, unacked, visit)
-	end, exists := s.node.WalkMessages(s.ctx, source.ObjectName, fsm.MessagePosition{ByArrival: true}, visit)
-	return end.AtEnd() || !exists
 }
 
 // sources returns the queues and delayed exchanges to walk, and notes the gaps among the others.

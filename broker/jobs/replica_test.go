@@ -102,6 +102,22 @@ func (r *replica) WalkMessages(
 	return from, exists
 }
 
+func (r *replica) SweepMessages(
+	ctx context.Context, queue fsm.ObjectName, sweep fsm.MessageSweep, f func(m *fsm.MessageView) bool,
+) (atEnd, exists bool) {
+	exists, more := true, true
+	for exists && more && !atEnd && ctx.Err() == nil {
+		atEnd, exists = r.state.SweepMessages(queue, &sweep, 1, func(m *fsm.MessageView) bool {
+			more = f(m)
+			return more
+		})
+		if r.inWalk != nil {
+			r.inWalk()
+		}
+	}
+	return atEnd, exists
+}
+
 func (r *replica) ReadStream(serial uint64, from stream.Position) (*segment.Reader, error) {
 	r.reads++
 	if r.inRead != nil {

@@ -10,7 +10,11 @@ import (
 // last ID that it has visited, or else after, and reports whether no entry follows. An entry keeps
 // its place in this order whatever its priority and state. f must not change the Store.
 func (s *Store) WalkByID(queues []*Queue, after ID, limit int, f func(e Entry, i Info) bool) (last ID, atEnd bool) {
-	heads := s.headsAfter(queues, after)
+	return s.walkHeads(s.headsAfter(queues, after, true), after, limit, f)
+}
+
+// walkHeads is WalkByID for the lists and trees that heads are in.
+func (s *Store) walkHeads(heads []head, after ID, limit int, f func(e Entry, i Info) bool) (last ID, atEnd bool) {
 	last = after
 	for ; len(heads) > 0; limit-- {
 		if limit <= 0 {
@@ -32,8 +36,9 @@ type head struct {
 	entry Entry
 }
 
-// headsAfter returns the first entry after an ID in each list and tree, by descending ID.
-func (s *Store) headsAfter(queues []*Queue, after ID) (heads []head) {
+// headsAfter returns the first entry after an ID in each tree, and in each FIFO if withFIFOs is
+// set. It sorts them by descending ID.
+func (s *Store) headsAfter(queues []*Queue, after ID, withFIFOs bool) (heads []head) {
 	from := ID{after.Index, after.Ordinal + 1}
 	if after.Ordinal == math.MaxUint32 {
 		from.Index++
@@ -46,7 +51,9 @@ func (s *Store) headsAfter(queues []*Queue, after ID) (heads []head) {
 		for i := range q.levels.used {
 			l := &q.levels.used[i]
 			heads = s.withHead(heads, s.seekTree(l.requeued, from))
-			heads = s.withHead(heads, l.seekFIFO(s, 0, from))
+			if withFIFOs {
+				heads = s.withHead(heads, l.seekFIFO(s, 0, from))
+			}
 		}
 	}
 	return heads

@@ -10,6 +10,7 @@ import (
 	"github.com/triagemq/triagemq/broker/browse"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/store"
 	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
@@ -19,6 +20,7 @@ import (
 // batchBackend is the part of the broker that batchHandlers uses.
 type batchBackend interface {
 	browse.Source
+	SweepMessages(ctx context.Context, queue fsm.ObjectName, sweep fsm.MessageSweep, f func(m *fsm.MessageView) bool) (atEnd, ok bool)
 	Inactive() *broker.InactiveError
 	ReadBarrier(ctx context.Context) error
 	CancelBatch(ctx context.Context, who broker.Principal, serial uint64) (broker.BatchCancellation, error)
@@ -112,19 +114,22 @@ func (h *batchHandlers) listFailed(r *request) (response, error) {
 	defer cancel()
 	limit := batchLimitParam.get(r)
 	failed := schema.FailedMembers{Items: []schema.FailedMember{}}
+	var listed map[store.ID]bool // in the current queue
 	add := func(m *fsm.MessageView) bool {
 		switch {
-		case !browse.IsDeadMember(m, b.Serial):
+		case !browse.IsDeadMember(m, b.Serial), listed[m.ID]:
 		case len(failed.Items) == limit:
 			failed.More = true
 		default:
+			listed[m.ID] = true
 			failed.Items = append(failed.Items, failedMemberJSON(m))
 		}
 		return !failed.More
 	}
 	for _, queue := range r.deadMemberQueues(&b) {
-		next, exists := h.broker.WalkMessages(ctx, queue, fsm.MessagePosition{}, add)
-		if exists && !next.AtEnd() { // The list is full, or the time is up.
+		listed = map[store.ID]bool{}
+		atEnd, exists := h.broker.SweepMessages(ctx, queue, fsm.MessageSweep{}, add)
+		if exists && !atEnd { // The list is full, or the time is up.
 			failed.More = true
 			break
 		}

@@ -27,6 +27,7 @@ type messageBackend interface {
 	QueueDetails(names []fsm.ObjectName) []fsm.QueueDetail
 	QueuesToSearchForDead(diedIn string) []fsm.ObjectName
 	WalkMessages(ctx context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(m *fsm.MessageView) bool) (next fsm.MessagePosition, ok bool)
+	SweepMessages(ctx context.Context, queue fsm.ObjectName, sweep fsm.MessageSweep, f func(m *fsm.MessageView) bool) (atEnd, ok bool)
 }
 
 // messageHandlers serves /api/dead-letters and the routes that browse, publish, get and edit
@@ -64,34 +65,7 @@ func (h *messageHandlers) listMessages(r *request) (response, error) {
 	if orderParam.get(r) == "newest" {
 		return h.listNewest(r, queue, &filter, limit, truncate)
 	}
-	from, err := parsePosition(positionParam.get(r))
-	if err != nil {
-		return response{}, err
-	}
-	var page object
-	err = r.withResponseMemory(func(mem *responseMemory) error {
-		messages, scanned := []object{}, 0
-		next, exists := h.scanQueue(r, queue, from, func(nowMillis int64, m *fsm.MessageView) bool {
-			scanned++
-			if !filter.Matches(m, nowMillis) {
-				return true
-			}
-			if !mem.tryReserve(browsedMessageBytes(m, truncate)) {
-				return false
-			}
-			messages = append(messages, browsedMessage(m, nowMillis, truncate))
-			return len(messages) < limit && !mem.pageIsFull()
-		})
-		if !exists {
-			return notFound()
-		}
-		page = object{{"messages", messages}, {"looked_at", scanned}, {"next", nextCursor(next)}}
-		return nil
-	})
-	if err != nil {
-		return response{}, err
-	}
-	return ok(messageStream{page})
+	return h.listInDeliveryOrder(r, queue, &filter, limit, truncate)
 }
 
 // listNewest responds with one page of the matching messages, newest first. It has to scan the
@@ -103,7 +77,7 @@ func (h *messageHandlers) listNewest(r *request, queue fsm.ObjectName, filter *b
 	}
 	// One extra message shows whether there is another page.
 	newest, scanned := browse.Newest{Most: limit + 1}, 0
-	end, exists := h.scanQueue(r, queue, fsm.MessagePosition{}, func(nowMillis int64, m *fsm.MessageView) bool {
+	atEnd, exists := h.sweepQueue(r, queue, fsm.MessageSweep{}, func(nowMillis int64, m *fsm.MessageView) bool {
 		scanned++
 		if (before == store.ID{} || m.ID.Less(before)) && filter.Matches(m, nowMillis) {
 			newest.Add(m)
@@ -113,7 +87,7 @@ func (h *messageHandlers) listNewest(r *request, queue fsm.ObjectName, filter *b
 	if !exists {
 		return response{}, notFound()
 	}
-	if !end.AtEnd() {
+	if !atEnd {
 		return response{}, unavailable("the queue has too many messages to sort in time; try again without order=newest")
 	}
 	var page object
@@ -213,23 +187,17 @@ func (h *messageHandlers) visitMessage(r *request, f func(nowMillis int64, m *fs
 	if err != nil {
 		return badRequest(err.Error())
 	}
-	found := false
-	next, exists := h.scanQueue(r, queue, fsm.MessagePosition{}, func(nowMillis int64, m *fsm.MessageView) bool {
-		if found = m.ID == id; !found {
-			return true
+	err = messageNotFound(r.pathArgs["id"], queue.Name)
+	r.view(func(s *fsm.State) {
+		m, found := s.FindMessage(queue, id)
+		if !found {
+			return
 		}
-		if err = checkNotCorrupt(m); err == nil {
-			f(nowMillis, m)
+		if err = checkNotCorrupt(&m); err == nil {
+			f(time.Now().UnixMilli(), &m)
 		}
-		return false
 	})
-	switch {
-	case found:
-		return err
-	case exists && !next.AtEnd():
-		return unavailable("the search for the message timed out; try again when the node is less busy")
-	}
-	return messageNotFound(r.pathArgs["id"], queue.Name)
+	return err
 }
 
 const textCorrupt = "the message is corrupt on this node; try another node"
@@ -251,7 +219,7 @@ func (h *messageHandlers) listDeadLetters(r *request) (response, error) {
 	if err := r.refuseStream(queueParam.get(r), adviceBrowse); err != nil {
 		return response{}, err
 	}
-	filter := filterParam.get(r)
+	filter, nowMillis := filterParam.get(r), time.Now().UnixMilli()
 	var groups browse.Groups
 	var unfinished, unreadable []schema.SkippedQueue
 	ctx, cancel := context.WithTimeout(r.ctx(), browseTimeout)
@@ -263,13 +231,13 @@ func (h *messageHandlers) listDeadLetters(r *request) (response, error) {
 			}
 			continue
 		}
-		next, exists := h.scanQueueContext(ctx, queue, fsm.MessagePosition{}, func(nowMillis int64, m *fsm.MessageView) bool {
+		atEnd, exists := h.broker.SweepMessages(ctx, queue, fsm.MessageSweep{}, func(m *fsm.MessageView) bool {
 			if m.IsReplayable() && filter.Matches(m, nowMillis) {
 				groups.Add(queue, m)
 			}
 			return true
 		})
-		if exists && !next.AtEnd() {
+		if exists && !atEnd {
 			unfinished = append(unfinished, schema.SkippedQueue{VHost: queue.VHost, Queue: queue.Name})
 		}
 	}
@@ -313,12 +281,17 @@ func (h *messageHandlers) queuesToSearch(r *request) (queues []fsm.ObjectName) {
 func (h *messageHandlers) scanQueue(r *request, queue fsm.ObjectName, from fsm.MessagePosition, f func(nowMillis int64, m *fsm.MessageView) bool) (next fsm.MessagePosition, exists bool) {
 	ctx, cancel := context.WithTimeout(r.ctx(), browseTimeout)
 	defer cancel()
-	return h.scanQueueContext(ctx, queue, from, f)
-}
-
-func (h *messageHandlers) scanQueueContext(ctx context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(nowMillis int64, m *fsm.MessageView) bool) (next fsm.MessagePosition, exists bool) {
 	now := time.Now().UnixMilli()
 	return h.broker.WalkMessages(ctx, queue, from, func(m *fsm.MessageView) bool { return f(now, m) })
+}
+
+// sweepQueue is like scanQueue for a search that must not miss a message. It reports whether it has
+// reached the end.
+func (h *messageHandlers) sweepQueue(r *request, queue fsm.ObjectName, sweep fsm.MessageSweep, f func(nowMillis int64, m *fsm.MessageView) bool) (atEnd, exists bool) {
+	ctx, cancel := context.WithTimeout(r.ctx(), browseTimeout)
+	defer cancel()
+	now := time.Now().UnixMilli()
+	return h.broker.SweepMessages(ctx, queue, sweep, func(m *fsm.MessageView) bool { return f(now, m) })
 }
 
 // readableQueue returns the queue in the path, or an error if it does not exist or the user may not

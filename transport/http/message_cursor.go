@@ -9,19 +9,27 @@ import (
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
+// pagePosition is the position of a page in a list of messages.
+type pagePosition struct {
+	fsm.MessagePosition
+	// NoneListed says that no earlier page had a message. A cursor from version 0.6 lacks it.
+	NoneListed bool `json:",omitempty"`
+}
+
 // nextCursor returns the cursor for a position, or nil at the end of the queue.
-func nextCursor(p fsm.MessagePosition) any {
+func nextCursor(p pagePosition) any {
 	if p.AtEnd() {
 		return nil
 	}
 	return encodeCursor(p)
 }
 
-func parsePosition(text string) (p fsm.MessagePosition, err error) {
+func parsePosition(text string) (p pagePosition, err error) {
+	p.NoneListed = text == ""
 	if err = decodeCursor(text, &p); err != nil {
 		return p, err
 	}
-	return p, checkPosition(p)
+	return p, checkPosition(p.MessagePosition)
 }
 
 // checkPosition rejects a position from which a scan would never reach the end of a queue.

@@ -97,8 +97,9 @@ func (w *triageWorkload) listAll(ctx context.Context, c *operatorConn) (found []
 
 // listQueue lists the workload's messages in a queue.
 //
-// The broker lists ready messages before delayed ones, and so misses a message whose retry becomes
-// due in between. An earlier listing of only the delayed messages has such a message.
+// The broker lists ready messages before delayed ones, so a listing of several pages misses a
+// message whose retry becomes due in between. An earlier listing of only the delayed messages has
+// such a message.
 func (w *triageWorkload) listQueue(ctx context.Context, c *operatorConn, queue string) ([]listedMessage, error) {
 	var delayed []listedMessage
 	if w.ordered && (queue == w.work || queue == w.parked) {

@@ -88,6 +88,10 @@ operations:
       Shows messages without changing anything. Ready messages come first, by priority and then in
       order of arrival, followed by delayed and then unacked messages.
 
+      The queue keeps working between two requests. If the result takes several pages, it can miss
+      or repeat a message that is delivered or becomes due meanwhile. With `order=newest`, a message
+      keeps its position as long as it stays in the queue.
+
   - summary: Get a message
     routes:
       - GET queues/{vhost}/{queue}/messages/{id} getMessage

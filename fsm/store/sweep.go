@@ -1,0 +1,47 @@
+package store
+
+// Sweep is a cursor for Queue.Sweep. The zero value is before the first entry.
+type Sweep struct {
+	// OnlyRequeued leaves out the entries that have been ready ever since they were pushed. These
+	// are usually most of a backlog, and Walk never misses them.
+	OnlyRequeued bool
+
+	queued   ID     // the last ready or delayed entry that was visited
+	delivery uint64 // the delivery ID of the last unacked entry that was passed
+	near     Entry  // the probable handle of that entry
+}
+
+// Sweep takes one step of a search for which the order does not matter, and reports whether it has
+// reached the end. It calls f until f returns false, for at most limit unacked entries and as many
+// other ones. f must not change the Store.
+//
+// Walk misses an entry that is requeued or promoted to a position that it has passed. A sweep
+// visits every entry that stays in the queue, whatever happens to it between the steps. It passes
+// the ready and delayed entries by ID, but only once it has caught up with the deliveries. An entry
+// that is unacked when its ID is passed has therefore been visited already. An entry that is
+// requeued may be visited more than once.
+func (q *Queue) Sweep(c *Sweep, limit int, f func(e Entry, i Info) bool) (atEnd bool) {
+	if !q.sweepUnacked(c, limit, f) {
+		return false
+	}
+	heads := q.store.headsAfter([]*Queue{q}, c.queued, !c.OnlyRequeued)
+	c.queued, atEnd = q.store.walkHeads(heads, c.queued, limit, f)
+	return atEnd
+}
+
+// sweepUnacked reports whether it has caught up with the deliveries.
+func (q *Queue) sweepUnacked(c *Sweep, limit int, f func(e Entry, i Info) bool) (caughtUp bool) {
+	for range limit {
+		e := q.HeldAfter(c.delivery, c.near)
+		if e == 0 {
+			return true
+		}
+		info := q.store.Info(e)
+		c.delivery, c.near = info.Hold.Delivery, e
+		isAhead := c.queued.Less(info.ID)
+		if isAhead && !f(e, info) {
+			return false
+		}
+	}
+	return false
+}

@@ -1,0 +1,51 @@
+package fsm
+
+import "github.com/triagemq/triagemq/fsm/store"
+
+// MessageSweep is a cursor for SweepMessages. The zero value is before the first message.
+type MessageSweep struct {
+	// OnlyRequeued leaves out the messages that have been ready ever since they arrived, which
+	// WalkMessages never misses.
+	OnlyRequeued bool
+
+	part   uint64 // the serial of the generation that cursor is in
+	cursor store.Sweep
+}
+
+// SweepMessages takes one step of a search through a queue, and calls f until it returns false. A
+// step visits at most limit unacked messages and as many other ones. ok is false if there is no
+// such queue.
+//
+// Unlike WalkMessages, it visits every message that stays in the queue, even if the message is
+// delivered, is requeued or becomes due between the steps. It keeps no particular order, and may
+// visit a message again after it was requeued.
+func (s *State) SweepMessages(queue ObjectName, c *MessageSweep, limit int, f func(m *MessageView) bool) (atEnd, ok bool) {
+	q := s.findSource(queue)
+	if q == nil {
+		return false, false
+	}
+	gen := q.generationFrom(c.part)
+	if gen == nil {
+		return true, true
+	}
+	if gen.serial != c.part {
+		c.part, c.cursor = gen.serial, store.Sweep{}
+	}
+	c.cursor.OnlyRequeued = c.OnlyRequeued
+	if !gen.messages.Sweep(&c.cursor, limit, s.messageVisitor(q, f)) {
+		return false, true
+	}
+	c.part, c.cursor = gen.serial+1, store.Sweep{}
+	return q.generationFrom(c.part) == nil, true
+}
+
+// generationFrom returns the first generation that has at least the given serial and is not being
+// purged, or nil.
+func (q *queue) generationFrom(serial uint64) *generation {
+	for _, gen := range q.generations {
+		if gen.serial >= serial && !gen.draining {
+			return gen
+		}
+	}
+	return nil
+}

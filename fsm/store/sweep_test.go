@@ -115,3 +115,18 @@ func TestSweepSkipsWhatItDoesNotNeed(t *testing.T) {
 		t.Errorf("the sweep visited %v, want %v without a second visit of the delivered entry", visited, entries)
 	}
 }
+
+func TestSweepOfASmallQueueTakesOneStep(t *testing.T) {
+	s := New(HeapChunks{})
+	q, entries := s.Queue(1), pushNumbered(s, 1, 4)
+	q.Take(Hold{Channel: 1, Tag: 1, Delivery: 1})
+	q.Take(Hold{Channel: 1, Tag: 2, Delivery: 2})
+	var visited []Entry
+	atEnd := q.Sweep(&Sweep{}, 10, func(e Entry, _ Info) bool {
+		visited = append(visited, e)
+		return true
+	})
+	if !atEnd || !slices.Equal(visited, entries) {
+		t.Errorf("Sweep() = %t after visiting %v, want true after %v", atEnd, visited, entries)
+	}
+}

@@ -111,6 +111,7 @@ func (n *Node) newMover(m *fsm.MoveView, previous *mover) *mover {
 	}
 	if previous != nil && previous.reconciledSteps == m.Steps && m.Steps > 0 {
 		mv.position.Undo, mv.position.Order = previous.position.Undo, previous.position.Order
+		mv.position.CatchUp = previous.position.CatchUp
 	}
 	if m.Steps == 0 {
 		mv.position = mv.Start(mv.plan.Limit > 0)

@@ -22,8 +22,8 @@ const (
 // ends. It returns the position at which to continue. ok is false if the queue does not exist.
 //
 // The queue keeps working during the walk. A message that keeps its state is visited exactly once.
-// One that is added, is removed, is delivered or becomes due meanwhile may be missed or visited
-// again, so a search should use SweepMessages. f runs with the state locked and must be fast.
+// The walk may miss or repeat any other message, such as one that is requeued or becomes due, so a
+// search should use SweepMessages. f runs with the state locked and must be fast.
 func (n *Node) WalkMessages(ctx context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(m *fsm.MessageView) bool) (next fsm.MessagePosition, ok bool) {
 	return n.walker.walk(ctx, queue, from, f)
 }

@@ -42,20 +42,6 @@ func (s *State) MovesByArrival(vhost string, c *command.MoveMessages, limited bo
 			return true
 		}
 	}
-	// In the order of the list, a delayed message that becomes due jumps behind the move's position
-	// and is left in its queue.
-	return !limited && v.hasDelayedIn(c.Queue)
-}
-
-// hasDelayedIn reports whether the source of a move has delayed messages. For an undo, source is
-// empty, which means all queues.
-func (v *vhost) hasDelayedIn(source string) bool {
-	//fsm:unordered the result does not depend on which queue is found
-	for _, q := range v.queues {
-		if (source == "" || source == q.name) && q.delayed() > 0 {
-			return true
-		}
-	}
 	return false
 }
 

@@ -30,28 +30,6 @@ func TestMovesByArrival(t *testing.T) {
 	}
 }
 
-func TestMovesByArrivalIfAMessageCanBecomeDue(t *testing.T) {
-	d := newLevel5Driver(t)
-	d.declare("q", nil)
-	d.declare("plain", nil)
-	d.apply(publishTo("q", 0, "retry"), &command.Get{Ref: driverChannel, Queue: "q"})
-	d.apply(&command.NackBecause{Ref: driverChannel, Tag: 1, Requeue: true, PauseMillis: 60_000})
-	for name, c := range map[string]struct {
-		move          command.MoveMessages
-		limited, want bool
-	}{
-		"all from its queue":     {moveNamedTo("m", "q", "plain"), false, true},
-		"some from its queue":    {moveNamedTo("m", "q", "plain"), true, false},
-		"all from another queue": {moveNamedTo("m", "plain", "q"), false, false},
-		"an undo":                {command.MoveMessages{Way: command.WayBack}, false, true},
-		"a limited hurry":        {command.MoveMessages{Queue: "q", Way: command.WayNow}, true, false},
-	} {
-		if got := d.state.MovesByArrival("/", &c.move, c.limited); got != c.want {
-			t.Errorf("%s: MovesByArrival() = %t, want %t", name, got, c.want)
-		}
-	}
-}
-
 func TestOnlyMessagesThatCanMoveHaveAnOrderKey(t *testing.T) {
 	d := newLevel5Driver(t)
 	d.declare("q", byKey("x-key-ordered", true, "x-message-ttl", int32(500)))

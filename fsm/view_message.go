@@ -94,6 +94,9 @@ type MessagePosition struct {
 	// Until it reaches the unacked ones, only After advances. A version that does not know this
 	// field therefore starts again at the first message, and misses none.
 	ByArrival bool `json:",omitempty"`
+	// SkipsFresh makes a walk by arrival leave out the messages that have been ready ever since
+	// they arrived.
+	SkipsFresh bool `json:",omitempty"`
 }
 
 // AtEnd reports whether no messages follow the position.
@@ -148,11 +151,15 @@ func (s *State) walkByArrival(
 			lists = append(lists, gen.messages)
 		}
 	}
-	last, atEnd := s.store.WalkByID(lists, from.After, limit, visit)
+	walk := s.store.WalkByID
+	if from.SkipsFresh {
+		walk = s.store.WalkByIDSkippingFresh
+	}
+	last, atEnd := walk(lists, from.After, limit, visit)
 	if atEnd {
 		return from.startOf(q.generations[0])
 	}
-	return MessagePosition{Position: store.Position{After: last}, ByArrival: true}
+	return MessagePosition{Position: store.Position{After: last}, ByArrival: true, SkipsFresh: from.SkipsFresh}
 }
 
 // startOf returns the position at which a walk that has reached p enters a generation.
@@ -198,7 +205,7 @@ func (s *State) MessageAt(queue ObjectName, id store.ID, e store.Entry) (m Messa
 }
 
 // FindMessage returns the message with the given ID, whatever its state. ok is false if the queue
-// does not have it. Unless the message is ready or delayed, the search passes all unacked ones.
+// does not have it. If the message is neither ready nor delayed, this scans the unacked ones.
 func (s *State) FindMessage(queue ObjectName, id store.ID) (m MessageView, ok bool) {
 	q := s.findSource(queue)
 	if q == nil {

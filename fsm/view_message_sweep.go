@@ -4,21 +4,22 @@ import "github.com/triagemq/triagemq/fsm/store"
 
 // MessageSweep is a cursor for SweepMessages. The zero value is before the first message.
 type MessageSweep struct {
-	// OnlyRequeued leaves out the messages that have been ready ever since they arrived, which
+	// SkipsFresh leaves out the messages that have been ready ever since they arrived, which
 	// WalkMessages never misses.
-	OnlyRequeued bool
+	SkipsFresh bool
 
 	part   uint64 // the serial of the generation that cursor is in
 	cursor store.Sweep
 }
 
 // SweepMessages takes one step of a search through a queue, and calls f until it returns false. A
-// step visits at most limit unacked messages and as many other ones. ok is false if there is no
-// such queue.
+// step visits up to limit unacked messages, and then up to limit ready or delayed ones. ok is false
+// if there is no such queue.
 //
 // Unlike WalkMessages, it visits every message that stays in the queue, even if the message is
 // delivered, is requeued or becomes due between the steps. It keeps no particular order, and may
-// visit a message again after it was requeued.
+// visit a message again after it was requeued. Like WalkMessages, it does not see the unacked
+// messages of a generation that is being purged.
 func (s *State) SweepMessages(queue ObjectName, c *MessageSweep, limit int, f func(m *MessageView) bool) (atEnd, ok bool) {
 	q := s.findSource(queue)
 	if q == nil {
@@ -31,7 +32,7 @@ func (s *State) SweepMessages(queue ObjectName, c *MessageSweep, limit int, f fu
 	if gen.serial != c.part {
 		c.part, c.cursor = gen.serial, store.Sweep{}
 	}
-	c.cursor.OnlyRequeued = c.OnlyRequeued
+	c.cursor.SkipsFresh = c.SkipsFresh
 	if !gen.messages.Sweep(&c.cursor, limit, s.messageVisitor(q, f)) {
 		return false, true
 	}

@@ -45,7 +45,7 @@ func TestSweepAndFindMessagesInEveryState(t *testing.T) {
 	d.apply(publishTo("q", 0, "delayed"), publishTo("q", 0, "unacked"), publishTo("q", 0, "ready"), get, get)
 	d.apply(&command.NackBecause{Ref: driverChannel, Tag: 1, Requeue: true, PauseMillis: 60_000})
 	d.expectFound("q", "delayed", "ready", "unacked")
-	if got, want := d.sweep("q", MessageSweep{OnlyRequeued: true}), []string{"delayed", "unacked"}; !slices.Equal(got, want) {
+	if got, want := d.sweep("q", MessageSweep{SkipsFresh: true}), []string{"delayed", "unacked"}; !slices.Equal(got, want) {
 		t.Errorf("a sweep of the requeued messages visited %q, want %q", got, want)
 	}
 

@@ -136,6 +136,9 @@ func (f *Filter) AddID(id store.ID) bool {
 	return found
 }
 
+// SelectsState reports whether the filter matches only messages in a certain state.
+func (f *Filter) SelectsState() bool { return f.State != "" || f.JobState != "" }
+
 // selectsByID reports whether the filter names its messages, by the broker's ID or the publisher's.
 func (f *Filter) selectsByID() bool {
 	return f.ID != (store.ID{}) || len(f.IDs) > 0 || f.MessageID != ""

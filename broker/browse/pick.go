@@ -49,6 +49,7 @@ type Position struct {
 	AtEnd   bool
 	Undo    UndoTally `json:",omitzero"`
 	Order   KeyOrder  `json:",omitzero"`
+	CatchUp CatchUp   `json:",omitzero"`
 }
 
 // Picked is the result of one step. All of its messages are in one queue.
@@ -77,12 +78,12 @@ func (p *Picker) Next(ctx context.Context, from Position, limit int) Picked {
 		queues = p.QueueNames(p.VHost)
 	}
 	for i, queue := range queues {
-		at := fsm.MessagePosition{ByArrival: from.Message.ByArrival}
+		at, catchUp := fsm.MessagePosition{ByArrival: from.isByArrival()}, CatchUp{}
 		switch order := bytes.Compare([]byte(queue.Name), from.Queue); {
 		case order < 0 && from.Queue != nil:
 			continue
 		case order == 0:
-			at = from.Message
+			at, catchUp = from.Message, from.CatchUp
 		}
 		scope := p.scopeIn(queue)
 		if !scope.Readable && p.Way == command.WayBack {
@@ -95,10 +96,11 @@ func (p *Picker) Next(ctx context.Context, from Position, limit int) Picked {
 		if queue.Name == string(from.Queue) && !p.stallLeftKeys(ctx, queue, &scope, &found.Next.Order) {
 			return found
 		}
-		at = p.scan(ctx, queue, &scope, at, limit, &found)
-		found.Next.Queue, found.Next.Message = []byte(queue.Name), at
-		found.Next.AtEnd = at.AtEnd() && i == len(queues)-1
-		if found.Count > 0 || !at.AtEnd() {
+		found.Next.Queue, found.Next.Message, found.Next.CatchUp = []byte(queue.Name), at, catchUp
+		p.scanStages(ctx, queue, &scope, limit, &found)
+		isDone := found.Next.Message.AtEnd()
+		found.Next.AtEnd = isDone && i == len(queues)-1
+		if found.Count > 0 || !isDone {
 			return found
 		}
 	}
@@ -116,16 +118,50 @@ func (p *Picker) scopeIn(queue fsm.ObjectName) (scope fsm.UndoScope) {
 	return scope
 }
 
-func (p *Picker) scan(ctx context.Context, queue fsm.ObjectName, scope *fsm.UndoScope, from fsm.MessagePosition, limit int, found *Picked) fsm.MessagePosition {
+// scanStages advances found.Next through a queue. It does not continue with the next stage once it
+// has picked a message, because that message is still in the queue.
+func (p *Picker) scanStages(ctx context.Context, queue fsm.ObjectName, scope *fsm.UndoScope, limit int, found *Picked) {
+	at := &found.Next
+	at.Order.Unverified = IDRange{}
+	if at.CatchUp.Stage == StageMissed && at.hasLeft() {
+		at.beginStage() // The last step has not moved all that it picked.
+	}
+	for {
+		leftBefore := found.Left
+		exists := p.scan(ctx, queue, scope, limit, found)
+		if !exists { // the queue was deleted meanwhile, with its remaining messages
+			at.Message.Section = store.SectionNone
+			return
+		}
+		if !p.catchesUp() || at.CatchUp.Stage >= StageUnacked {
+			return
+		}
+		at.CatchUp.HasPicked = at.CatchUp.HasPicked || found.Count > 0
+		at.CatchUp.HasLeft = at.CatchUp.HasLeft || found.Left > leftBefore
+		if !at.Message.AtEnd() {
+			return
+		}
+		at.beginStage()
+		if found.Count > 0 {
+			return
+		}
+	}
+}
+
+// scan advances found.Next within its stage, and reports whether the queue exists.
+func (p *Picker) scan(ctx context.Context, queue fsm.ObjectName, scope *fsm.UndoScope, limit int, found *Picked) (exists bool) {
 	now, sizeBytes := time.Now().UnixMilli(), 0
-	order := &found.Next.Order
-	order.Unverified = IDRange{}
-	next, exists := p.WalkMessages(ctx, queue, from, func(m *fsm.MessageView) bool {
+	order, from, stage := &found.Next.Order, found.Next.Message, found.Next.CatchUp.Stage
+	skipsUnacked := p.catchesUp() && stage < StageUnacked
+	found.Next.Message, exists = p.WalkMessages(ctx, queue, from, func(m *fsm.MessageView) bool {
+		if m.Held && skipsUnacked {
+			return true
+		}
 		to, take := p.pick(m, scope, now, found)
 		if !take {
 			return true
 		}
-		if from.ByArrival && p.SendsToQueues() {
+		if from.ByArrival && stage == StageFirst && p.SendsToQueues() {
 			order.Unverified.extendTo(m.ID)
 		}
 		if p.Rooms != nil && p.endsWaitEarly(m) {
@@ -139,10 +175,7 @@ func (p *Picker) scan(ctx context.Context, queue fsm.ObjectName, scope *fsm.Undo
 		}
 		return found.Count < limit && sizeBytes < pickedBytesMax
 	})
-	if !exists { // the queue was deleted meanwhile, with its remaining messages
-		next.Section = store.SectionNone
-	}
-	return next
+	return exists
 }
 
 // pick reports whether a move takes a message, and its destination. It counts a matching message
@@ -182,7 +215,7 @@ func hasExpiredInItsWait(m *fsm.MessageView, nowMillis int64) bool {
 // takeRoom reports whether a message may go to a queue, as far as the Picker can tell.
 func (p *Picker) takeRoom(m *fsm.MessageView, queue string, at *Position) bool {
 	order := &at.Order
-	if len(order.Stalled) > 0 && order.isStalled(p.orderKey(m)) {
+	if len(order.Stalled) > 0 && order.isStalled(p.orderKey(m)) || p.wouldFallBehind(m, at) {
 		return false
 	}
 	if p.Rooms == nil || p.Rooms.Take(m, p.command(), queue) {

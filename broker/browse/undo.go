@@ -83,10 +83,12 @@ func (t *UndoTally) leave(status fsm.UndoStatus) {
 // Reconcile updates found.Next after this node has applied the step, which moved the given number
 // of messages.
 func (p *Picker) Reconcile(found *Picked, moved int) {
-	switch {
-	case moved >= found.Count:
+	if moved >= found.Count {
 		found.Next.Order.Unverified = IDRange{}
-	case p.Way == command.WayBack:
+		return
+	}
+	found.Next.CatchUp.HasLeft = true
+	if p.Way == command.WayBack {
 		p.correctTally(found, moved)
 	}
 }

@@ -2,9 +2,9 @@ package store
 
 // Sweep is a cursor for Queue.Sweep. The zero value is before the first entry.
 type Sweep struct {
-	// OnlyRequeued leaves out the entries that have been ready ever since they were pushed. These
-	// are usually most of a backlog, and Walk never misses them.
-	OnlyRequeued bool
+	// SkipsFresh leaves out the entries that have been ready ever since they were pushed. These are
+	// usually most of a backlog, and Walk never misses them.
+	SkipsFresh bool
 
 	queued   ID     // the last ready or delayed entry that was visited
 	delivery uint64 // the delivery ID of the last unacked entry that was passed
@@ -12,24 +12,26 @@ type Sweep struct {
 }
 
 // Sweep takes one step of a search for which the order does not matter, and reports whether it has
-// reached the end. It calls f until f returns false, for at most limit unacked entries and as many
-// other ones. f must not change the Store.
+// reached the end. It calls f until f returns false. A step examines up to limit unacked entries,
+// and then up to limit ready or delayed ones. f must not change the Store.
 //
-// Walk misses an entry that is requeued or promoted to a position that it has passed. A sweep
-// visits every entry that stays in the queue, whatever happens to it between the steps. It passes
-// the ready and delayed entries by ID, but only once it has caught up with the deliveries. An entry
-// that is unacked when its ID is passed has therefore been visited already. An entry that is
+// Walk misses an entry that is requeued or promoted to a part of the queue that it has finished. A
+// sweep visits every entry that stays in the queue, whatever happens to it between the steps. Each
+// step first visits the entries that have been delivered since the last step. Only when none of
+// those is left does it continue with the ready and delayed entries, in order of ID. If an entry is
+// unacked when the sweep reaches its ID, it has therefore been visited already. An entry that is
 // requeued may be visited more than once.
 func (q *Queue) Sweep(c *Sweep, limit int, f func(e Entry, i Info) bool) (atEnd bool) {
 	if !q.sweepUnacked(c, limit, f) {
 		return false
 	}
-	heads := q.store.headsAfter([]*Queue{q}, c.queued, !c.OnlyRequeued)
+	heads := q.store.headsAfter([]*Queue{q}, c.queued, !c.SkipsFresh)
 	c.queued, atEnd = q.store.walkHeads(heads, c.queued, limit, f)
 	return atEnd
 }
 
-// sweepUnacked reports whether it has caught up with the deliveries.
+// sweepUnacked visits the entries that have been delivered since the last step, and reports
+// whether none is left. It skips those whose ID the sweep has reached already.
 func (q *Queue) sweepUnacked(c *Sweep, limit int, f func(e Entry, i Info) bool) (caughtUp bool) {
 	for range limit {
 		e := q.HeldAfter(c.delivery, c.near)

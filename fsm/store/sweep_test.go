@@ -86,7 +86,7 @@ func TestSweepOfRequeuedEntriesFindsWhatAWalkMissed(t *testing.T) {
 			})
 		}
 		missedByWalks += len(q.entries) - len(seen)
-		q.sweep(t, Sweep{OnlyRequeued: true}, seen)
+		q.sweep(t, Sweep{SkipsFresh: true}, seen)
 		if len(seen) != len(q.entries) {
 			t.Fatalf("the walk and the sweep visited %d of %d entries", len(seen), len(q.entries))
 		}
@@ -104,7 +104,7 @@ func TestSweepSkipsWhatItDoesNotNeed(t *testing.T) {
 		visited = append(visited, e)
 		return true
 	}
-	if !q.Sweep(&Sweep{OnlyRequeued: true}, 10, visit) || len(visited) > 0 {
+	if !q.Sweep(&Sweep{SkipsFresh: true}, 10, visit) || len(visited) > 0 {
 		t.Errorf("a sweep of the requeued entries visited %v, want none", visited)
 	}
 

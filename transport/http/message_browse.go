@@ -36,7 +36,7 @@ type messageHandlers struct {
 	broker messageBackend
 }
 
-// browseTimeout limits how long one request scans. The next request continues where it stopped.
+// browseTimeout limits one scan of a queue. The next request continues where the scan stopped.
 const browseTimeout = 5 * time.Second
 
 var (

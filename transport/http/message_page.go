@@ -34,9 +34,9 @@ func (h *messageHandlers) listInDeliveryOrder(r *request, queue fsm.ObjectName, 
 
 // fillPage adds the messages after from to a page, and returns the position of the next page.
 //
-// A walk misses a message that becomes due or is requeued behind its position. If the page is about
-// to be the whole result, a sweep therefore looks for such messages. After an earlier page with
-// messages, it could not tell them from those that the client has received.
+// A walk misses a message that becomes due or is requeued in a part of the queue that it has
+// finished. If the page is the whole result, a sweep therefore looks for such messages. That is not
+// possible if an earlier page had messages, because the node does not remember which ones.
 func (h *messageHandlers) fillPage(r *request, queue fsm.ObjectName, from pagePosition, page *messagePage) (next pagePosition, err error) {
 	var startIndex uint64
 	r.view(func(s *fsm.State) { startIndex = s.Applied() })
@@ -48,24 +48,24 @@ func (h *messageHandlers) fillPage(r *request, queue fsm.ObjectName, from pagePo
 		return next, notFound()
 	}
 	next = pagePosition{MessagePosition: end, NoneListed: from.NoneListed && len(page.messages) == 0}
-	// A message that was missed has changed its state, so it has not matched a state throughout.
-	selectsState := page.filter.State != "" || page.filter.JobState != ""
-	if !end.AtEnd() || !from.NoneListed || selectsState {
+	// A filter by state needs no sweep, because the walk finds every message that keeps its state.
+	if !end.AtEnd() || !from.NoneListed || page.filter.SelectsState() {
 		return next, nil
 	}
 	if !h.addMissed(r, queue, startIndex, page) {
+		// The result needs several pages. An empty page leads the client back to the start.
 		page.messages = nil
-		return pagePosition{}, nil // The client starts again, and gets several pages.
+		return pagePosition{}, nil
 	}
 	return next, nil
 }
 
 // addMissed adds the messages that were in the queue at a log index and are not on the page. It
-// reports whether the page had room for them.
+// reports whether the page had room for them. If its time runs out, the page keeps what it has.
 func (h *messageHandlers) addMissed(r *request, queue fsm.ObjectName, index uint64, page *messagePage) (hadRoom bool) {
 	hadRoom = true
 	walked := len(page.messages)
-	h.sweepQueue(r, queue, fsm.MessageSweep{OnlyRequeued: true}, func(_ int64, m *fsm.MessageView) bool {
+	h.sweepQueue(r, queue, fsm.MessageSweep{SkipsFresh: true}, func(_ int64, m *fsm.MessageView) bool {
 		if m.ID.Index <= index && page.lacks(m) {
 			hadRoom = !page.isFull() && page.add(m)
 		}
@@ -86,7 +86,8 @@ type messagePage struct {
 
 	scanned  int
 	messages []listedMessage
-	ids      map[store.ID]bool // of messages, because a walk meets a message again after its delivery
+	// ids has the IDs on the page. A walk can meet a message again after it has been delivered.
+	ids map[store.ID]bool
 }
 
 // listedMessage is a message on a page, with the fields that determine its position.
@@ -99,7 +100,7 @@ type listedMessage struct {
 
 // lacks reports whether a message belongs on the page and has not been added.
 func (p *messagePage) lacks(m *fsm.MessageView) bool {
-	return p.filter.Matches(m, p.nowMillis) && !p.ids[m.ID]
+	return !p.ids[m.ID] && p.filter.Matches(m, p.nowMillis)
 }
 
 // add adds a message, and reports whether there was memory for it.
@@ -123,7 +124,8 @@ func (p *messagePage) objects() []object {
 	return objects
 }
 
-// compareListed orders ready messages as they are delivered, before delayed and unacked ones.
+// compareListed puts the ready messages first, in delivery order, then the delayed ones, and then
+// the unacked ones.
 func compareListed(a, b listedMessage) int {
 	if a.state != browse.Ready || b.state != browse.Ready {
 		states := []browse.State{browse.Ready, browse.Delayed, browse.Unacked}

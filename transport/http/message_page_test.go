@@ -8,14 +8,13 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 )
 
 // changingNode is a node whose queue changes during a search, after the message with a certain
 // body has been visited.
 type changingNode struct {
-	*broker.Node
+	Broker
 	after  string
 	change func()
 	// timesOut makes the walk end after the change, as it does after browseTimeout.
@@ -26,7 +25,7 @@ func (n *changingNode) WalkMessages(
 	ctx context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(*fsm.MessageView) bool,
 ) (fsm.MessagePosition, bool) {
 	isInterrupted := false
-	next, ok := n.Node.WalkMessages(ctx, queue, from, func(m *fsm.MessageView) bool {
+	next, ok := n.Broker.WalkMessages(ctx, queue, from, func(m *fsm.MessageView) bool {
 		more := f(m)
 		isInterrupted = more && string(m.Body) == n.after
 		return more && !isInterrupted
@@ -38,7 +37,14 @@ func (n *changingNode) WalkMessages(
 	if n.timesOut {
 		return next, ok
 	}
-	return n.Node.WalkMessages(ctx, queue, next, f)
+	return n.Broker.WalkMessages(ctx, queue, next, f)
+}
+
+// declareRetrying declares a queue in which a requeued message waits for an hour.
+func (s *Server) declareRetrying(t *testing.T, queue string) {
+	t.Helper()
+	const body = `{"arguments":{"x-delayed-retry-type":"all","x-delayed-retry-min":3600000}}`
+	s.runSteps(t, []step{{"PUT", "queues/%2F/" + queue, body, 201, ""}})
 }
 
 // startWithDueRetries returns a server whose queue q has the retries "retry1" and "retry2", which
@@ -47,14 +53,13 @@ func (n *changingNode) WalkMessages(
 func startWithDueRetries(t *testing.T) (*Server, *changingNode) {
 	t.Helper()
 	plain, node := startNode(t)
-	const retries = `{"arguments":{"x-delayed-retry-type":"all","x-delayed-retry-min":3600000}}`
-	plain.runSteps(t, []step{{"PUT", "queues/%2F/q", retries, 201, ""}})
+	plain.declareRetrying(t, "q")
 	plain.publishJobs(t, "q", "retry1 retry2")
 	plain.settle(t, "q", 2, "reject_requeue_true")
 	plain.fillQueue(t, "q", "ready1", "ready2")
 	plain.expectPayloads(t, "q", "ready1", "ready2", "retry2", "retry1")
 
-	n := &changingNode{Node: node, after: "ready1"}
+	n := &changingNode{Broker: node, after: "ready1"}
 	n.change = sync.OnceFunc(func() {
 		plain.move(t, "queues/%2F/q/messages/hurry")
 		plain.awaitBody(t, "queues/%2F/q/messages?state=delayed", `"messages":[]`)
@@ -89,17 +94,16 @@ func TestListHasRetriesThatBecomeDueDuringIt(t *testing.T) {
 
 func TestListHasAMessageOnceIfItIsDeliveredMeanwhile(t *testing.T) {
 	plain, node := startNode(t)
-	const retries = `{"arguments":{"x-delayed-retry-type":"all","x-delayed-retry-min":3600000}}`
-	plain.runSteps(t, []step{{"PUT", "queues/%2F/q", retries, 201, ""}})
+	plain.declareRetrying(t, "q")
 	plain.fillQueue(t, "q", "a", "b")
 	fail := sync.OnceFunc(func() { plain.settle(t, "q", 1, "reject_requeue_true") })
-	s := New(Default(), &changingNode{Node: node, after: "a", change: fail})
+	s := New(Default(), &changingNode{Broker: node, after: "a", change: fail})
 	s.expectPayloads(t, "q", "a", "b")
 }
 
 func TestListKeepsDelayedMessagesLastWhenItAddsOne(t *testing.T) {
 	s, n := startWithDueRetries(t)
-	plain := New(Default(), n.Node)
+	plain := New(Default(), n.Broker)
 	n.change = sync.OnceFunc(func() {
 		plain.move(t, "queues/%2F/q/messages/hurry?body=retry1")
 		plain.awaitBody(t, "queues/%2F/q/messages?state=ready", `"payload":"retry1"`)
@@ -110,17 +114,9 @@ func TestListKeepsDelayedMessagesLastWhenItAddsOne(t *testing.T) {
 func TestGetFindsARetryThatBecomesDue(t *testing.T) {
 	s, n := startWithDueRetries(t)
 	var page struct{ Messages []struct{ ID string } }
-	resp := New(Default(), n.Node).call("GET", "queues/%2F/q/messages?body=retry1", "")
+	resp := New(Default(), n.Broker).call("GET", "queues/%2F/q/messages?body=retry1", "")
 	if err := json.Unmarshal(resp.Body.Bytes(), &page); err != nil || len(page.Messages) != 1 {
 		t.Fatalf("the search for the retry = %d %s, want one message", resp.Code, resp.Body)
 	}
 	s.runSteps(t, []step{{"GET", "queues/%2F/q/messages/" + page.Messages[0].ID, "", 200, `"payload":"retry1"`}})
-}
-
-func TestMoveTakesRetriesThatBecomeDueDuringIt(t *testing.T) {
-	s, n := startWithDueRetries(t)
-	if got := s.move(t, "queues/%2F/q/messages/delete?body=retry"); got.Moved != 2 {
-		t.Errorf("the deletion = %+v, want both retries deleted", got)
-	}
-	New(Default(), n.Node).expectPayloads(t, "q", "ready1", "ready2")
 }

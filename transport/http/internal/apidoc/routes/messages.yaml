@@ -88,9 +88,9 @@ operations:
       Shows messages without changing anything. Ready messages come first, by priority and then in
       order of arrival, followed by delayed and then unacked messages.
 
-      The queue keeps working between two requests. If the result takes several pages, it can miss
-      or repeat a message that is delivered or becomes due meanwhile. With `order=newest`, a message
-      keeps its position as long as it stays in the queue.
+      The queue keeps working between two requests. A list that has messages on several pages can
+      therefore miss or repeat a message that is delivered, is requeued or becomes due meanwhile.
+      With `order=newest`, every message that stays in the queue is listed exactly once.
 
   - summary: Get a message
     routes:

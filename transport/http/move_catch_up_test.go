@@ -1,0 +1,103 @@
+package http
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+)
+
+func TestMoveTakesRetriesThatBecomeDueDuringIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		request string
+		moved   int
+		remains []string
+	}{
+		"a deletion with a filter": {"delete?body=retry", 2, []string{"ready1", "ready2"}},
+		"a move":                   {"move?to=other", 4, nil},
+		"a move with a limit":      {"move?to=other&limit=3", 3, []string{"retry2"}},
+		"a filter by state":        {"delete?state=ready", 2, []string{"retry2", "retry1"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, n := startWithDueRetries(t)
+			s.fillQueue(t, "other")
+			if got := s.move(t, "queues/%2F/q/messages/"+c.request); got.Moved != c.moved || got.Left != 0 {
+				t.Errorf("the result is %+v, want %d moved and none left", got, c.moved)
+			}
+			New(Default(), n.Broker).expectPayloads(t, "q", c.remains...)
+		})
+	}
+}
+
+func TestMoveTakesARunningJobThatIsRequeuedDuringIt(t *testing.T) {
+	plain, node := startNode(t)
+	plain.fillQueue(t, "q", "running1", "running2", "running3", "ready1", "ready2")
+	first, second := plain.holdFirstJob(t, "q"), plain.holdFirstJob(t, "q")
+	plain.holdFirstJob(t, "q")
+	// The second job is requeued during the first walk, and the first one during the next round.
+	inner := &changingNode{Broker: node, after: "ready1", change: sync.OnceFunc(second)}
+	s := New(Default(), &changingNode{Broker: inner, after: "running2", change: sync.OnceFunc(first)})
+	if got := s.move(t, "queues/%2F/q/messages/delete"); got.Moved != 4 || got.Left != 1 {
+		t.Errorf("the result is %+v, want 4 deleted and the running job left", got)
+	}
+	plain.expectPayloads(t, "q", "running3")
+}
+
+func TestMoveLeavesAMissedJobOfAnOrderedKey(t *testing.T) {
+	for request, want := range map[string]moveResult{
+		"move?to=other": {Moved: 2, Left: 1},
+		"delete":        {Moved: 3},
+	} {
+		plain, node := startNode(t)
+		plain.declareOrdered(t, "q", "")
+		plain.declareOrdered(t, "other", "")
+		plain.publishJobs(t, "q", "a1 a2 a3")
+		release := plain.holdFirstJob(t, "q")
+		s := New(Default(), &changingNode{Broker: node, after: "a2", change: sync.OnceFunc(release)})
+		if got := s.move(t, "queues/%2F/q/messages/"+request); got.Moved != want.Moved || got.Left != want.Left {
+			t.Errorf("%s: the result is %+v, want %d moved and %d left", request, got, want.Moved, want.Left)
+		}
+	}
+}
+
+func TestRetryThatFindsNoRoomIsCountedOnce(t *testing.T) {
+	for _, background := range []bool{false, true} {
+		t.Run(fmt.Sprint("background=", background), func(t *testing.T) {
+			s, _ := startNode(t)
+			s.declareRetrying(t, "q")
+			s.fillQueue(t, "q", "a", "b", "c")
+			s.settle(t, "q", 3, "reject_requeue_true")
+			s.runSteps(t, []step{{"PUT", "queues/%2F/small", `{"arguments":{"x-max-length":1,"x-overflow":"reject-publish"}}`, 201, ""}})
+			const path = "queues/%2F/q/messages/move?to=small&"
+			var moved, left int
+			if background {
+				s.runInBackground(t, path, "m")
+				status := s.awaitMove(t, "m")
+				moved, left = status.Moved, status.Left
+			} else {
+				result := s.move(t, path)
+				moved, left = result.Moved, result.Left
+			}
+			if moved != 1 || left != 2 {
+				t.Errorf("%d messages were moved and %d left, want 1 and 2", moved, left)
+			}
+		})
+	}
+}
+
+func TestRetriesThatStayInTheirQueueAreCountedOnce(t *testing.T) {
+	s, _ := startNode(t)
+	s.declareRetrying(t, "q")
+	s.declareRetrying(t, "other")
+	s.fillQueue(t, "third")
+	s.fillQueue(t, "q", "a", "b")
+	s.settle(t, "q", 2, "reject_requeue_true")
+	s.runSteps(t, []step{
+		{"POST", "queues/%2F/q/messages/delete?dry_run=true", "", 200, `"moved":2,"left":0`},
+		{"POST", "queues/%2F/q/messages/replay", "", 200, `"moved":0,"left":2`},
+		{"POST", "queues/%2F/q/messages/hurry", "", 200, `"moved":2,"left":0`},
+		{"POST", "queues/%2F/q/messages/move?to=third&name=first", "", 200, `"moved":2,"left":0`},
+		{"POST", "queues/%2F/third/messages/move?to=other", "", 200, `"moved":2,"left":0`},
+	})
+	s.settle(t, "other", 2, "reject_requeue_true")
+	s.runSteps(t, []step{{"POST", "moves/%2F/first/undo", "", 200, `"moved_again":2`}})
+}

@@ -13,9 +13,9 @@ import (
 // finished. After its first walk, a move therefore looks again at the messages that have been
 // delivered or delayed, until such a round picks nothing. It counts the unacked messages last.
 //
-// A move does not catch up once it has left a message behind. It could not tell that message from
-// one that it has missed, and would count it again. Its result then already says that it is
-// incomplete.
+// A move does not catch up once it has met a message that it cannot move. It could not tell that
+// message from one that it has missed, and would count it again. Its result then already says that
+// it is incomplete.
 type CatchUp struct {
 	Stage     Stage `json:",omitempty"`
 	HasPicked bool  `json:",omitempty"` // in the current round
@@ -67,6 +67,23 @@ func (p *Position) beginStage() {
 	}
 	p.CatchUp.Stage = StageUnacked
 	p.Message = fsm.MessagePosition{ByArrival: true, Position: store.Position{Section: store.SectionHeld}}
+}
+
+// wasAnyRefused reports whether a step has left a message behind, usually because its destination
+// was full. That does not include a message that a consumer received just after it was picked. The
+// move has counted such a message as left, but takes it in a later round if it is requeued.
+func (p *Picker) wasAnyRefused(found *Picked) (refused bool) {
+	queue, i := fsm.ObjectName{VHost: p.VHost, Name: found.Queue}, 0
+	p.View(func(s *fsm.State) {
+		(&command.MoveMessages{Places: found.Places}).EachPlace(func(at command.Place) {
+			m, remains := s.MessageAt(queue, store.ID{Index: at.Index, Ordinal: at.Ordinal}, store.Entry(at.Near))
+			if remains && !m.Held && m.Acquired == found.deliveries[i] {
+				refused = true
+			}
+			i++
+		})
+	})
+	return refused
 }
 
 // wouldFallBehind reports whether a missed message must stay in its queue, because later messages

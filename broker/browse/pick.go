@@ -62,7 +62,8 @@ type Picked struct {
 	To     map[string]int // count by destination; "" if they are deleted or stay in their queue
 	Next   Position       // where the next step starts
 
-	failed []bool // in an undo, whether each message in Places has failed again
+	failed     []bool   // in an undo, whether each message in Places has failed again
+	deliveries []uint32 // how often each message in Places had been delivered
 }
 
 // pickedBytesMax ends a step of a move. Every node reads all messages of a step within one log
@@ -124,7 +125,7 @@ func (p *Picker) scanStages(ctx context.Context, queue fsm.ObjectName, scope *fs
 	at := &found.Next
 	at.Order.Unverified = IDRange{}
 	if at.CatchUp.Stage == StageMissed && at.hasLeft() {
-		at.beginStage() // The last step has not moved all that it picked.
+		at.beginStage() // The last step has left a message behind.
 	}
 	for {
 		leftBefore := found.Left
@@ -170,6 +171,7 @@ func (p *Picker) scan(ctx context.Context, queue fsm.ObjectName, scope *fsm.Undo
 		found.To[to]++
 		found.Places = command.AppendPlace(found.Places, command.Place{Index: m.ID.Index, Ordinal: m.ID.Ordinal, Near: uint32(m.Entry)})
 		found.Count++
+		found.deliveries = append(found.deliveries, m.Acquired)
 		if p.Way != command.WayGone { // A permanent deletion does not read the message.
 			sizeBytes += len(m.Properties) + len(m.Body)
 		}

@@ -87,7 +87,7 @@ func (p *Picker) Reconcile(found *Picked, moved int) {
 		found.Next.Order.Unverified = IDRange{}
 		return
 	}
-	found.Next.CatchUp.HasLeft = true
+	found.Next.CatchUp.HasLeft = found.Next.CatchUp.HasLeft || p.wasAnyRefused(found)
 	if p.Way == command.WayBack {
 		p.correctTally(found, moved)
 	}

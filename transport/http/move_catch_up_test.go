@@ -42,6 +42,25 @@ func TestMoveTakesARunningJobThatIsRequeuedDuringIt(t *testing.T) {
 	plain.expectPayloads(t, "q", "running3")
 }
 
+func TestMoveCatchesUpAfterAWorkerTookAPickedJob(t *testing.T) {
+	for name, take := range map[string]func(t *testing.T, s *Server){
+		"and has finished it": func(t *testing.T, s *Server) { s.settle(t, "q", 1, "ack_requeue_false") },
+		"and is running it":   func(t *testing.T, s *Server) { s.holdFirstJob(t, "q") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, n := startWithDueRetries(t)
+			plain, makeDue := New(Default(), n.Broker), n.change
+			n.change = sync.OnceFunc(func() {
+				take(t, plain)
+				makeDue()
+			})
+			if got := New(Default(), n).move(t, "queues/%2F/q/messages/delete"); got.Moved != 3 {
+				t.Errorf("the result is %+v, want the other ready job and both retries deleted", got)
+			}
+		})
+	}
+}
+
 func TestMoveLeavesAMissedJobOfAnOrderedKey(t *testing.T) {
 	for request, want := range map[string]moveResult{
 		"move?to=other": {Moved: 2, Left: 1},

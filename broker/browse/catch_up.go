@@ -1,27 +1,34 @@
 package browse
 
 import (
+	"context"
+
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
-// CatchUp is the progress of a move through the stages of one queue. It is part of the Position,
-// so it survives a change of leader.
+// CatchUp is the progress of a move through the stages of one queue.
 //
-// A walk misses a message that becomes due or is requeued in a part of the queue that it has
-// finished. After its first walk, a move therefore looks again at the messages that have been
-// delivered or delayed, until such a round picks nothing. It counts the unacked messages last.
+// A walk misses a message that becomes due or is requeued in a part of the queue that the walk has
+// finished. After its first walk, a move therefore makes rounds over the messages that have been
+// delivered or delayed, until a round picks nothing. It counts the unacked messages last.
 //
-// A move does not catch up once it has met a message that it cannot move. It could not tell that
-// message from one that it has missed, and would count it again. Its result then already says that
-// it is incomplete.
+// The rounds end as soon as a matching message has to stay in the queue, because each further round
+// would count that message again. The result then already says that the move is incomplete. If the
+// leader changes directly after such a step, the next leader may count the step's messages twice.
 type CatchUp struct {
 	Stage     Stage `json:",omitempty"`
-	HasPicked bool  `json:",omitempty"` // in the current round
-	HasLeft   bool  `json:",omitempty"`
-	// ByArrival is the order of the first walk, which the move needs again for its next queue.
-	ByArrival bool `json:",omitempty"`
+	HasPicked bool  `json:",omitempty"` // the current round has picked a message
+	IsBlocked bool  `json:",omitempty"` // a matching message has to stay in the queue
+	// SawUnacked says that a stage has skipped a matching unacked message. If no such message is
+	// left to count at the end, it may have been requeued during the last round.
+	SawUnacked bool `json:",omitempty"`
+	// Counted is the number of messages that a consumer received between their pick and the step.
+	// The step has counted them as left, so the last stage counts that many fewer.
+	Counted int `json:",omitempty"`
+	// WasByArrival says that the first walk was by arrival. The next queue needs the same order.
+	WasByArrival bool `json:",omitempty"`
 }
 
 // Stage says which messages a move is looking at. The numbers are stored in the log.
@@ -34,56 +41,111 @@ const (
 	StageUnacked
 )
 
-// catchesUp reports whether a move has all stages, instead of a single walk. A dry run and the end
-// of a delay leave the picked messages in their queue, and would find them again. A filter by state
-// needs no second look, because the first walk finds every message that keeps its state.
-func (p *Picker) catchesUp() bool {
-	return p.Rooms == nil && p.Way != command.WayNow && !p.Filter.SelectsState()
+// catchesUp reports whether a move has all stages, instead of a single walk.
+func (p *Picker) catchesUp(at *Position) bool {
+	// These moves keep the picked messages in their queue, so every round would find them again.
+	keepsMessages := p.Rooms != nil || p.Way == command.WayNow || p.Way == command.WayTo && p.To == p.Queue.Name
+	// A filter by state needs no rounds, because a walk finds every message that keeps its state.
+	return at.MayCatchUp && !keepsMessages && !p.Filter.SelectsState()
 }
 
-// isByArrival returns the order of the first walk through each queue.
+// scanStages advances found.Next through a queue. It returns after a stage that has picked
+// messages. They stay in the queue until the step is applied, so a round would pick them again.
+func (p *Picker) scanStages(ctx context.Context, queue fsm.ObjectName, scope *fsm.UndoScope, limit int, found *Picked) {
+	at := &found.Next
+	at.Order.Unverified = IDRange{}
+	if at.CatchUp.Stage == StageMissed && at.CatchUp.IsBlocked {
+		at.beginNextStage()
+	}
+	for {
+		stayedBefore := found.stayed()
+		if exists := p.scan(ctx, queue, scope, limit, found); !exists {
+			at.Message.Section = store.SectionNone // The queue was deleted with its messages.
+			return
+		}
+		if !p.catchesUp(at) {
+			return
+		}
+		at.CatchUp.HasPicked = at.CatchUp.HasPicked || found.Count > 0
+		at.CatchUp.IsBlocked = at.CatchUp.IsBlocked || found.stayed() > stayedBefore
+		if !at.Message.AtEnd() {
+			return
+		}
+		at.beginNextStage()
+		if found.Count > 0 || at.Message.AtEnd() {
+			return
+		}
+	}
+}
+
+// stayed returns a number that grows with each matching message that cannot be moved.
+func (found *Picked) stayed() int {
+	undo := &found.Next.Undo // Left does not include the copies that an edit has made.
+	return found.Left + undo.Failed + undo.Unacked + undo.NoRoom
+}
+
+// beginNextStage moves the position to the start of the next stage, if there is one.
+func (p *Position) beginNextStage() {
+	c := &p.CatchUp
+	c.WasByArrival = p.isByArrival()
+	needsRound := c.Stage == StageFirst || c.HasPicked
+	if c.Stage >= StageUnacked {
+		needsRound, c.SawUnacked = c.SawUnacked, false
+	}
+	c.HasPicked = false
+	switch {
+	case needsRound && !c.IsBlocked:
+		c.Stage = StageMissed
+		p.Message = fsm.MessagePosition{ByArrival: true, SkipsFresh: true}
+	case c.Stage < StageUnacked:
+		c.Stage = StageUnacked
+		p.Message = fsm.MessagePosition{ByArrival: true, Position: store.Position{Section: store.SectionHeld}}
+	}
+}
+
+// isByArrival reports whether the first walk through each queue is by arrival.
 func (p *Position) isByArrival() bool {
 	if p.CatchUp.Stage == StageFirst {
 		return p.Message.ByArrival
 	}
-	return p.CatchUp.ByArrival
+	return p.CatchUp.WasByArrival
 }
 
-// hasLeft reports whether the move has counted a message that stays in its queue.
-func (p *Position) hasLeft() bool {
-	undo := &p.Undo
-	return p.CatchUp.HasLeft || undo.Failed+undo.NoRoom+undo.MovedAgain > 0
-}
-
-// beginStage starts another round if the last one may have missed a message, and otherwise the
-// count of the unacked messages.
-func (p *Position) beginStage() {
-	needsRound := (p.CatchUp.Stage == StageFirst || p.CatchUp.HasPicked) && !p.hasLeft()
-	p.CatchUp.ByArrival, p.CatchUp.HasPicked = p.isByArrival(), false
-	if needsRound {
-		p.CatchUp.Stage = StageMissed
-		p.Message = fsm.MessagePosition{ByArrival: true, SkipsFresh: true}
-		return
+// skipsUnacked reports whether the current stage must not count an unacked message.
+func (p *Picker) skipsUnacked(m *fsm.MessageView, scope *fsm.UndoScope, nowMillis int64, c *CatchUp) bool {
+	var probe Picked
+	p.pick(m, scope, nowMillis, &probe)
+	matches := probe.Left > 0
+	if c.Stage < StageUnacked {
+		c.SawUnacked = c.SawUnacked || matches
+		return true
 	}
-	p.CatchUp.Stage = StageUnacked
-	p.Message = fsm.MessagePosition{ByArrival: true, Position: store.Position{Section: store.SectionHeld}}
+	if matches && c.Counted > 0 {
+		c.Counted--
+		c.IsBlocked = true
+		return true
+	}
+	return false
 }
 
-// wasAnyRefused reports whether a step has left a message behind, usually because its destination
-// was full. That does not include a message that a consumer received just after it was picked. The
-// move has counted such a message as left, but takes it in a later round if it is requeued.
-func (p *Picker) wasAnyRefused(found *Picked) (refused bool) {
-	queue, i := fsm.ObjectName{VHost: p.VHost, Name: found.Queue}, 0
+// noteUnmoved updates the CatchUp after a step that moved only some of the picked messages. One
+// that has been delivered since its pick does not block the move, and a later round takes it if it
+// is requeued. It then counts as both left and moved.
+func (p *Picker) noteUnmoved(found *Picked) {
+	c, queue, i := &found.Next.CatchUp, fsm.ObjectName{VHost: p.VHost, Name: found.Queue}, 0
 	p.View(func(s *fsm.State) {
 		(&command.MoveMessages{Places: found.Places}).EachPlace(func(at command.Place) {
 			m, remains := s.MessageAt(queue, store.ID{Index: at.Index, Ordinal: at.Ordinal}, store.Entry(at.Near))
-			if remains && !m.Held && m.Acquired == found.deliveries[i] {
-				refused = true
+			switch {
+			case !remains:
+			case m.Held:
+				c.Counted++
+			case m.Acquired == found.deliveries[i]:
+				c.IsBlocked = true // Its destination is probably full.
 			}
 			i++
 		})
 	})
-	return refused
 }
 
 // wouldFallBehind reports whether a missed message must stay in its queue, because later messages

@@ -8,13 +8,17 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // Start returns the position at which a new move starts, which also fixes the order in which it
 // takes its messages. limited says whether it moves only a given number of them.
 func (p *Picker) Start(limited bool) (start Position) {
-	p.View(func(s *fsm.State) { start.Message.ByArrival = s.MovesByArrival(p.VHost, p.command(), limited) })
+	p.View(func(s *fsm.State) {
+		start.Message.ByArrival = s.MovesByArrival(p.VHost, p.command(), limited)
+		start.MayCatchUp = s.FeatureLevel() >= feature.MovesCatchUp
+	})
 	return start
 }
 

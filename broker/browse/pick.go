@@ -10,7 +10,6 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
-	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // Source provides the messages for a Picker. *broker.Node implements it.
@@ -50,6 +49,8 @@ type Position struct {
 	Undo    UndoTally `json:",omitzero"`
 	Order   KeyOrder  `json:",omitzero"`
 	CatchUp CatchUp   `json:",omitzero"`
+	// MayCatchUp says that all nodes know the stages of CatchUp.
+	MayCatchUp bool `json:",omitempty"`
 }
 
 // Picked is the result of one step. All of its messages are in one queue.
@@ -119,43 +120,13 @@ func (p *Picker) scopeIn(queue fsm.ObjectName) (scope fsm.UndoScope) {
 	return scope
 }
 
-// scanStages advances found.Next through a queue. It does not continue with the next stage once it
-// has picked a message, because that message is still in the queue.
-func (p *Picker) scanStages(ctx context.Context, queue fsm.ObjectName, scope *fsm.UndoScope, limit int, found *Picked) {
-	at := &found.Next
-	at.Order.Unverified = IDRange{}
-	if at.CatchUp.Stage == StageMissed && at.hasLeft() {
-		at.beginStage() // The last step has left a message behind.
-	}
-	for {
-		leftBefore := found.Left
-		exists := p.scan(ctx, queue, scope, limit, found)
-		if !exists { // the queue was deleted meanwhile, with its remaining messages
-			at.Message.Section = store.SectionNone
-			return
-		}
-		if !p.catchesUp() || at.CatchUp.Stage >= StageUnacked {
-			return
-		}
-		at.CatchUp.HasPicked = at.CatchUp.HasPicked || found.Count > 0
-		at.CatchUp.HasLeft = at.CatchUp.HasLeft || found.Left > leftBefore
-		if !at.Message.AtEnd() {
-			return
-		}
-		at.beginStage()
-		if found.Count > 0 {
-			return
-		}
-	}
-}
-
 // scan advances found.Next within its stage, and reports whether the queue exists.
 func (p *Picker) scan(ctx context.Context, queue fsm.ObjectName, scope *fsm.UndoScope, limit int, found *Picked) (exists bool) {
 	now, sizeBytes := time.Now().UnixMilli(), 0
 	order, from, stage := &found.Next.Order, found.Next.Message, found.Next.CatchUp.Stage
-	skipsUnacked := p.catchesUp() && stage < StageUnacked
+	catchesUp := p.catchesUp(&found.Next)
 	found.Next.Message, exists = p.WalkMessages(ctx, queue, from, func(m *fsm.MessageView) bool {
-		if m.Held && skipsUnacked {
+		if m.Held && catchesUp && p.skipsUnacked(m, scope, now, &found.Next.CatchUp) {
 			return true
 		}
 		to, take := p.pick(m, scope, now, found)

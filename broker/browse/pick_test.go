@@ -48,10 +48,6 @@ func (q *interruptedQueue) WalkMessages(
 	if q.isGone {
 		return from, false
 	}
-	if from.SkipsFresh || from.Section == store.SectionHeld { // It has no such messages.
-		from.Section = store.SectionNone
-		return from, true
-	}
 	q.walks++
 	for from.After.Index < 4 {
 		from.After = idAt(from.After.Index + 1)
@@ -88,10 +84,6 @@ func TestStepPicksNothingUntilItHasVerifiedThePreviousOne(t *testing.T) {
 		got := p.Next(t.Context(), from, 10)
 		if got.Count != c.count {
 			t.Errorf("%s: the step picks %d messages, want %d", c.name, got.Count, c.count)
-		}
-		if got.Count > 0 { // One more step looks for missed messages.
-			p.Reconcile(&got, got.Count)
-			got = p.Next(t.Context(), got.Next, 10)
 		}
 		if got.Next.AtEnd != c.atEnd {
 			t.Errorf("%s: the move is at its end: %t, want %t", c.name, got.Next.AtEnd, c.atEnd)

@@ -45,7 +45,9 @@ func (p *Picker) pickForUndo(m *fsm.MessageView, scope *fsm.UndoScope, nowMillis
 	case foreign:
 		tally.Filtered = true
 	case status.Obstacle == fsm.UndoMovedAgain:
-		tally.MovedAgain++
+		if found.Next.CatchUp.Stage != StageMissed { // The first walk has counted it.
+			tally.MovedAgain++
+		}
 		return "", false
 	case status.Obstacle == fsm.UndoCopyGone:
 		tally.CopyGone = true // The copy is counted where it is, if it still exists.
@@ -87,7 +89,7 @@ func (p *Picker) Reconcile(found *Picked, moved int) {
 		found.Next.Order.Unverified = IDRange{}
 		return
 	}
-	found.Next.CatchUp.HasLeft = found.Next.CatchUp.HasLeft || p.wasAnyRefused(found)
+	p.noteUnmoved(found)
 	if p.Way == command.WayBack {
 		p.correctTally(found, moved)
 	}

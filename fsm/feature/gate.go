@@ -13,6 +13,10 @@ const (
 	// operator ends.
 	MovesKeepDueTimes = Level7
 
+	// MovesCatchUp lets a move look again for messages that became due or were requeued during it.
+	// An older leader would continue such a round without regard to ordered keys.
+	MovesCatchUp = Level7
+
 	// LenientTimes accepts further spellings of a time with a zone.
 	LenientTimes = Level7
 

@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+
+	"github.com/triagemq/triagemq/broker/browse"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 func TestMoveTakesRetriesThatBecomeDueDuringIt(t *testing.T) {
@@ -54,10 +57,73 @@ func TestMoveCatchesUpAfterAWorkerTookAPickedJob(t *testing.T) {
 				take(t, plain)
 				makeDue()
 			})
-			if got := New(Default(), n).move(t, "queues/%2F/q/messages/delete"); got.Moved != 3 {
-				t.Errorf("the result is %+v, want the other ready job and both retries deleted", got)
+			if got := New(Default(), n).move(t, "queues/%2F/q/messages/delete"); got.Moved != 3 || got.Left != 1 {
+				t.Errorf("the result is %+v, want the worker's job left and the other 3 deleted", got)
 			}
 		})
+	}
+}
+
+func TestMoveTakesAJobThatIsRequeuedDuringItsLastRound(t *testing.T) {
+	plain, node := startNode(t)
+	plain.declareRetrying(t, "q")
+	plain.fillQueue(t, "q", "wanted", "retry")
+	release := plain.holdFirstJob(t, "q")
+	plain.settle(t, "q", 1, "reject_requeue_true")
+	visits := 0
+	s := New(Default(), &changingNode{Broker: node, after: "retry", change: func() {
+		visits++
+		if visits == 2 {
+			release()
+		}
+	}})
+	if got := s.move(t, "queues/%2F/q/messages/delete?body=wanted"); got.Moved != 1 || got.Left != 0 {
+		t.Errorf("the result is %+v, want the job deleted", got)
+	}
+}
+
+func TestUndoCatchesUpAlthoughAJobWasMovedAgain(t *testing.T) {
+	plain, node := startNode(t)
+	plain.fillQueue(t, "home", "elsewhere", "running", "ready")
+	plain.fillQueue(t, "q")
+	plain.declareRetrying(t, "other")
+	plain.move(t, "queues/%2F/home/messages/move?to=q&name=m")
+	plain.move(t, "queues/%2F/q/messages/move?to=other&limit=1")
+	plain.settle(t, "other", 1, "reject_requeue_true")
+	release := plain.holdFirstJob(t, "q")
+	s := New(Default(), &changingNode{Broker: node, after: "ready", change: sync.OnceFunc(release)})
+	const outcome = `"returned":2,"failed_again":0,"unacked":0,"no_room":0,"moved_again":1,`
+	s.runSteps(t, []step{{"POST", "moves/%2F/m/undo", "", 200, outcome}})
+}
+
+func TestUndoReturnsAMissedJobToItsPlaceInAnOrderedKey(t *testing.T) {
+	plain, node := startNode(t)
+	plain.declareOrdered(t, "home", "")
+	plain.declareOrdered(t, "q", "")
+	plain.publishJobs(t, "home", "a1 a2 a3")
+	plain.move(t, "queues/%2F/home/messages/move?to=q&name=m")
+	release := plain.holdFirstJob(t, "q")
+	s := New(Default(), &changingNode{Broker: node, after: "a2", change: sync.OnceFunc(release)})
+	s.move(t, "moves/%2F/m/undo")
+	plain.expectWork(t, "home", "a1 a2 a3")
+}
+
+func TestMoveIntoItsOwnQueueEnds(t *testing.T) {
+	s, _ := startNode(t)
+	s.fillQueue(t, "q")
+	scheduled := publishBody("q", `{"headers":{"x-run-in":3600000}}`, "later", "string")
+	s.runSteps(t, []step{
+		{"POST", "exchanges/%2F/amq.default/publish", scheduled, 200, `{"routed":true}`},
+		{"POST", "queues/%2F/q/messages/move?to=q&up_to=99999999&limit=50", "", 200, `"moved":1,`},
+	})
+}
+
+func TestMoveDoesNotCatchUpWhileOlderNodesMayLead(t *testing.T) {
+	for level, want := range map[uint32]bool{feature.MovesCatchUp - 1: false, feature.MovesCatchUp: true} {
+		picker := browse.Picker{Source: startAtLevel(t, level).handlers.batches.broker}
+		if got := picker.Start(false).MayCatchUp; got != want {
+			t.Errorf("at feature level %d, MayCatchUp = %t, want %t", level, got, want)
+		}
 	}
 }
 

@@ -88,8 +88,8 @@ operations:
       Shows messages without changing anything. Ready messages come first, by priority and then in
       order of arrival, followed by delayed and then unacked messages.
 
-      The queue keeps working between two requests. A list that has messages on several pages can
-      therefore miss or repeat a message that is delivered, is requeued or becomes due meanwhile.
+      The queue keeps working between two requests. A list of several pages can therefore miss or
+      repeat a message that changes its state meanwhile.
       With `order=newest`, every message that stays in the queue is listed exactly once.
 
   - summary: Get a message

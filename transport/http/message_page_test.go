@@ -3,12 +3,14 @@ package http
 import (
 	"context"
 	"encoding/json"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/httpport"
 )
 
 // changingNode is a node whose queue changes during a search, after the message with a certain
@@ -119,4 +121,40 @@ func TestGetFindsARetryThatBecomesDue(t *testing.T) {
 		t.Fatalf("the search for the retry = %d %s, want one message", resp.Code, resp.Body)
 	}
 	s.runSteps(t, []step{{"GET", "queues/%2F/q/messages/" + page.Messages[0].ID, "", 200, `"payload":"retry1"`}})
+}
+
+// observedNode is a node that calls afterWalk at the end of each walk.
+type observedNode struct {
+	Broker
+	afterWalk func()
+}
+
+func (n observedNode) WalkMessages(
+	ctx context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(*fsm.MessageView) bool,
+) (fsm.MessagePosition, bool) {
+	defer n.afterWalk()
+	return n.Broker.WalkMessages(ctx, queue, from, f)
+}
+
+func TestListStartsAgainAfterItHasWaitedForMemory(t *testing.T) {
+	plain, node := startNode(t)
+	large := strings.Repeat("x", 300<<10)
+	plain.fillQueue(t, "q", large)
+	var release func()
+	walks := 0
+	s := New(Default(), observedNode{node, func() {
+		walks++
+		release()
+	}})
+	s.cfg.BodyBytesMax = 400 << 10
+	s.changeLimits(func(l *httpport.Limits) { l.MemoryBytes = s.cfg.BodyBytesMax })
+	other := s.port.Begin(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)).Memory
+	if err := other.Acquire(t.Context(), s.cfg.BodyBytesMax); err != nil {
+		t.Fatal(err)
+	}
+	release = sync.OnceFunc(other.Close)
+	got := s.payloads(t, "queues/%2F/q/messages", "truncate=400000", 10)
+	if !slices.Equal(got, []string{large}) || walks != 2 {
+		t.Errorf("the list has %d messages after %d walks, want the whole message after 2", len(got), walks)
+	}
 }

@@ -108,6 +108,16 @@ func TestUndoReturnsAMissedJobToItsPlaceInAnOrderedKey(t *testing.T) {
 	plain.expectWork(t, "home", "a1 a2 a3")
 }
 
+func TestMovesWithoutRoundsCountRunningJobs(t *testing.T) {
+	s, _ := startNode(t)
+	s.fillQueue(t, "q", "running", "ready")
+	s.holdFirstJob(t, "q")
+	s.runSteps(t, []step{
+		{"POST", "queues/%2F/q/messages/delete?dry_run=true", "", 200, `"moved":1,"left":1`},
+		{"POST", "queues/%2F/q/messages/delete?state=unacked", "", 200, `"moved":0,"left":1`},
+	})
+}
+
 func TestMoveIntoItsOwnQueueEnds(t *testing.T) {
 	s, _ := startNode(t)
 	s.fillQueue(t, "q")

@@ -105,7 +105,11 @@ func TestRootNoSpaceAtStart(t *testing.T) {
 	n := c.Nodes[0]
 	refuses := func() {
 		t.Helper()
-		if code := must(n.AwaitExit(within(t, 30*time.Second)))(t); code == 0 {
+		code, err := n.AwaitExit(within(t, 30*time.Second))
+		if err != nil {
+			t.Fatalf("%v; the disk has %d MiB free, and the log ends with:\n%s", err, freeMiB(t, dir), n.LogTail(20))
+		}
+		if code == 0 {
 			t.Error("exit code on a full disk = 0, want a failure")
 		}
 		if tail := n.LogTail(5); !strings.Contains(tail, "is full") || !strings.Contains(tail, "MiB are needed") {
@@ -138,13 +142,25 @@ func smallDisk(t *testing.T, sizeBytes int64) string {
 	return d.Path()
 }
 
-// fillDisk creates or extends a file until the disk is full.
+// fillDisk creates or extends a file until the disk is full. One pass is not enough, because ext4
+// sometimes has a free block again after the sync.
 func fillDisk(t *testing.T, path string) {
 	t.Helper()
 	f := must(os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))(t)
 	defer f.Close()
+	for isFull := false; !isFull; {
+		isFull = appendUntilFull(t, f) == 0
+	}
+}
+
+// appendUntilFull appends to a file until a write finds no space, and syncs it. It returns the
+// number of bytes that it has written.
+func appendUntilFull(t *testing.T, f *os.File) (writtenBytes int) {
+	t.Helper()
 	for size := 1 << 20; size > 0; {
-		if _, err := f.Write(make([]byte, size)); errors.Is(err, syscall.ENOSPC) {
+		n, err := f.Write(make([]byte, size))
+		writtenBytes += n
+		if errors.Is(err, syscall.ENOSPC) {
 			size /= 16
 		} else if err != nil {
 			t.Fatal(err)
@@ -153,6 +169,7 @@ func fillDisk(t *testing.T, path string) {
 	if err := f.Sync(); err != nil && !errors.Is(err, syscall.ENOSPC) {
 		t.Fatal(err)
 	}
+	return writtenBytes
 }
 
 func freeMiB(t *testing.T, dir string) uint64 {

@@ -194,6 +194,9 @@ func (x *testNode) awaitApplied(payloads ...string) {
 		}
 		return true
 	})
+	// The Group updates its index only after the Machine has applied the entry.
+	index := x.machine.copyState().Index
+	x.await("the applied index", func() bool { return x.group.AppliedIndex() >= index })
 }
 
 // awaitLeadership waits until ok returns true for the Group's view of the leader.

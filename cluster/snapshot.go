@@ -77,7 +77,7 @@ func (g *Group) takeSnapshot() error {
 func (g *Group) FreshSnapshot(ctx context.Context, index uint64) (replicated.Snapshot, error) {
 	for attempt := 0; ; attempt++ {
 		s, lastCommand, err := g.newestSnapshot()
-		if err == nil && lastCommand >= index {
+		if err == nil && s.ReadCloser != nil && lastCommand >= index {
 			return s, nil
 		}
 		if s.ReadCloser != nil {
@@ -131,6 +131,7 @@ func (g *Group) snapshotNow(ctx context.Context) error {
 }
 
 // newestSnapshot opens the newest snapshot. lastCommand is the index of the last command in it.
+// If there is no snapshot, s has no ReadCloser.
 func (g *Group) newestSnapshot() (s replicated.Snapshot, lastCommand uint64, err error) {
 	list, err := g.stores.Snapshots.List()
 	if err != nil || len(list) == 0 {

@@ -119,3 +119,15 @@ func TestOnlyTheActiveSiteKeepsItsLogForStandbys(t *testing.T) {
 		}
 	}
 }
+
+func TestFreshSnapshotAtIndexZeroTakesTheFirstSnapshot(t *testing.T) {
+	t.Parallel()
+	x := newCluster(t, 1, nil).start().leader()
+	x.propose(1)
+	s, err := x.group.FreshSnapshot(t.Context(), 0)
+	mustSucceed(t, err)
+	if s.ReadCloser == nil {
+		t.Fatal("FreshSnapshot() returned neither a snapshot nor an error")
+	}
+	mustSucceed(t, s.Close())
+}

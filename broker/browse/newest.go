@@ -1,7 +1,6 @@
 package browse
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm"
@@ -31,9 +30,7 @@ func (n *Newest) Add(m *fsm.MessageView) {
 }
 
 func (n *Newest) trim() {
-	slices.SortFunc(n.places, func(a, b Place) int {
-		return cmp.Or(cmp.Compare(b.ID.Index, a.ID.Index), cmp.Compare(b.ID.Ordinal, a.ID.Ordinal))
-	})
+	slices.SortFunc(n.places, func(a, b Place) int { return b.ID.Compare(a.ID) })
 	n.places = slices.CompactFunc(n.places, func(a, b Place) bool { return a.ID == b.ID })
 	n.places = n.places[:min(len(n.places), n.Most)]
 }

@@ -12,6 +12,9 @@ func (i ID) Less(o ID) bool {
 	return i.Index < o.Index || i.Index == o.Index && i.Ordinal < o.Ordinal
 }
 
+// Compare orders IDs by arrival. It returns -1, 0 or 1, as cmp.Compare does.
+func (i ID) Compare(o ID) int { return compareIDs(i, o) }
+
 // Entry is a handle to one message in one queue, and is unrelated to entries of the Raft log. Its
 // value is a slot, the index of an entryRecord, which differs between replicas. 0 means no entry.
 type Entry uint32

@@ -131,9 +131,5 @@ func compareListed(a, b listedMessage) int {
 		states := []browse.State{browse.Ready, browse.Delayed, browse.Unacked}
 		return cmp.Compare(slices.Index(states, a.state), slices.Index(states, b.state))
 	}
-	return cmp.Or(
-		cmp.Compare(b.priority, a.priority),
-		cmp.Compare(a.id.Index, b.id.Index),
-		cmp.Compare(a.id.Ordinal, b.id.Ordinal),
-	)
+	return cmp.Or(cmp.Compare(b.priority, a.priority), a.id.Compare(b.id))
 }

@@ -61,4 +61,13 @@ func TestDeleteOfAnUnackedMessage(t *testing.T) {
 			t.Errorf("message delete q %s printed %q, want %q", s.line, got, s.want)
 		}
 	}
+
+	if err := c.PublishAll(t.Context(), client.Message{Key: "q"}); err != nil {
+		t.Fatal(err)
+	}
+	out.Reset()
+	runAt(t, b, nil, &out, "message", "delete", "q", "--limit", "5", "--yes")
+	if want := "Deleted 1 message.\nSkipped 1 message (unacked).\n"; !strings.Contains(out.String(), want) {
+		t.Errorf("a deletion below its limit printed %q, want %q", out.String(), want)
+	}
 }

@@ -195,7 +195,7 @@ func (m *moveCommand) run(findParts func(ctx context.Context, c *api.Client) ([]
 	if err := m.in.confirm(m.yes, question); err != nil {
 		return err
 	}
-	moves, err := m.runParts(ctx, c, parts, plan.UpTo)
+	moves, err := m.runParts(ctx, c, parts, &plan)
 	if len(moves) == 0 {
 		return err
 	}
@@ -218,15 +218,18 @@ func (m *moveCommand) warnOfEarlyJobs(plan *movePlan) {
 }
 
 // runParts runs the moves one after the other, until one fails. It returns those that it started.
-func (m *moveCommand) runParts(ctx context.Context, c *api.Client, parts []movePart, upTo uint64) (moves []moveInfo, err error) {
+func (m *moveCommand) runParts(ctx context.Context, c *api.Client, parts []movePart, plan *movePlan) (moves []moveInfo, err error) {
+	// More jobs may match than the dry run has counted, so the first move gets the unused limit.
+	unused := int(m.limit) - plan.Moved
 	for _, part := range parts {
 		if part.expected == 0 {
 			continue
 		}
-		move, err := m.start(ctx, c, part, upTo)
+		move, err := m.start(ctx, c, part, plan.UpTo, part.expected+unused)
 		if err != nil {
 			return moves, err
 		}
+		unused = 0
 		if !m.detach {
 			move, err = m.watchProgress(ctx, c, move, part.expected)
 		}
@@ -313,15 +316,16 @@ func explainOldVersion(err error, missing string) error {
 }
 
 // start starts the move in the cluster. A request whose response was lost may have started the
-// move, so the command chooses the move's name itself and looks it up before it retries.
-func (m *moveCommand) start(ctx context.Context, c *api.Client, part movePart, upTo uint64) (move moveInfo, err error) {
+// move, so the command chooses the move's name itself and looks it up before it retries. limit
+// applies only with --limit.
+func (m *moveCommand) start(ctx context.Context, c *api.Client, part movePart, upTo uint64, limit int) (move moveInfo, err error) {
 	query := m.query()
 	name := rand.Text()[:10]
 	for key, value := range map[string]any{"background": true, "name": name, "up_to": upTo, "rate": m.rate} {
 		query.Set(key, fmt.Sprint(value))
 	}
 	if m.limit > 0 {
-		query.Set("limit", fmt.Sprint(part.expected))
+		query.Set("limit", fmt.Sprint(limit))
 	}
 	attempts := 0
 	err = m.retry(ctx, c, func() error {

@@ -94,9 +94,8 @@ type MessagePosition struct {
 	// Until it reaches the unacked ones, only After advances. A version that does not know this
 	// field therefore starts again at the first message, and misses none.
 	ByArrival bool `json:",omitempty"`
-	// SkipsFresh makes a walk by arrival leave out the messages that have been ready ever since
-	// they arrived.
-	SkipsFresh bool `json:",omitempty"`
+	// Sweep replaces the walk with that of SweepMessages, unless it is the zero value.
+	Sweep MessageSweep `json:",omitzero"`
 }
 
 // AtEnd reports whether no messages follow the position.
@@ -110,6 +109,12 @@ func (s *State) WalkMessages(queue ObjectName, from MessagePosition, limit int, 
 	q := s.findSource(queue)
 	if q == nil {
 		return from, false
+	}
+	if from.Sweep != (MessageSweep{}) {
+		if atEnd, _ := s.SweepMessages(queue, &from.Sweep, limit, f); atEnd {
+			from = MessagePosition{Position: store.Position{Section: store.SectionNone}}
+		}
+		return from, true
 	}
 	visit := s.messageVisitor(q, f)
 	if from.ByArrival && from.Section == store.SectionReady {
@@ -129,6 +134,10 @@ func (s *State) WalkMessages(queue ObjectName, from MessagePosition, limit int, 
 	}
 	return from, true
 }
+
+// NextDeliveryID returns a number that is greater than the Delay.Delivery of all messages that are
+// delayed now. A message that is delayed later gets at least this number.
+func (s *State) NextDeliveryID() uint64 { return s.lastDelivery + 1 }
 
 // messageVisitor returns a function that calls f with the view of an entry of q.
 func (s *State) messageVisitor(q *queue, f func(m *MessageView) bool) func(store.Entry, store.Info) bool {
@@ -151,15 +160,11 @@ func (s *State) walkByArrival(
 			lists = append(lists, gen.messages)
 		}
 	}
-	walk := s.store.WalkByID
-	if from.SkipsFresh {
-		walk = s.store.WalkByIDSkippingFresh
-	}
-	last, atEnd := walk(lists, from.After, limit, visit)
+	last, atEnd := s.store.WalkByID(lists, from.After, limit, visit)
 	if atEnd {
 		return from.startOf(q.generations[0])
 	}
-	return MessagePosition{Position: store.Position{After: last}, ByArrival: true, SkipsFresh: from.SkipsFresh}
+	return MessagePosition{Position: store.Position{After: last}, ByArrival: true}
 }
 
 // startOf returns the position at which a walk that has reached p enters a generation.

@@ -2,14 +2,15 @@ package fsm
 
 import "github.com/triagemq/triagemq/fsm/store"
 
-// MessageSweep is a cursor for SweepMessages. The zero value is before the first message.
+// MessageSweep is a cursor for SweepMessages, and is valid on all replicas. The zero value is
+// before the first message.
 type MessageSweep struct {
 	// SkipsFresh leaves out the messages that have been ready ever since they arrived, which
 	// WalkMessages never misses.
 	SkipsFresh bool
 
-	part   uint64 // the serial of the generation that cursor is in
-	cursor store.Sweep
+	Part   uint64 // the serial of the generation that Cursor is in
+	Cursor store.Sweep
 }
 
 // SweepMessages takes one step of a search through a queue, and calls f until it returns false. A
@@ -25,19 +26,19 @@ func (s *State) SweepMessages(queue ObjectName, c *MessageSweep, limit int, f fu
 	if q == nil {
 		return false, false
 	}
-	gen := q.generationFrom(c.part)
+	gen := q.generationFrom(c.Part)
 	if gen == nil {
 		return true, true
 	}
-	if gen.serial != c.part {
-		c.part, c.cursor = gen.serial, store.Sweep{}
+	if gen.serial != c.Part {
+		c.Part, c.Cursor = gen.serial, store.Sweep{}
 	}
-	c.cursor.SkipsFresh = c.SkipsFresh
-	if !gen.messages.Sweep(&c.cursor, limit, s.messageVisitor(q, f)) {
+	c.Cursor.SkipsFresh = c.SkipsFresh
+	if !gen.messages.Sweep(&c.Cursor, limit, s.messageVisitor(q, f)) {
 		return false, true
 	}
-	c.part, c.cursor = gen.serial+1, store.Sweep{}
-	return q.generationFrom(c.part) == nil, true
+	c.Part, c.Cursor = gen.serial+1, store.Sweep{}
+	return q.generationFrom(c.Part) == nil, true
 }
 
 // generationFrom returns the first generation that has at least the given serial and is not being

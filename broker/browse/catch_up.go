@@ -1,6 +1,7 @@
 package browse
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/triagemq/triagemq/fsm"
@@ -12,11 +13,15 @@ import (
 //
 // A walk misses a message that becomes due or is requeued in a part of the queue that the walk has
 // finished. After its first walk, a move therefore makes rounds over the messages that have been
-// delivered or delayed, until a round picks nothing. It counts the unacked messages last.
+// delivered or delayed, until a round picks nothing. It counts the unacked messages last. Each
+// round is a sweep, so it meets every message that stays in the queue, either waiting or unacked.
 //
 // The rounds end as soon as a matching message has to stay in the queue, because each further round
 // would count that message again. The result then already says that the move is incomplete. If the
 // leader changes directly after such a step, the next leader may count the step's messages twice.
+//
+// If the picked messages themselves stay in the queue, as in a dry run, the move makes rounds only
+// until it has found one. It therefore never reports that nothing matches if something does.
 type CatchUp struct {
 	Stage     Stage `json:",omitempty"`
 	HasPicked bool  `json:",omitempty"` // the current round has picked a message
@@ -27,6 +32,10 @@ type CatchUp struct {
 	// Counted is the number of messages that a consumer received between their pick and the step.
 	// The step has counted them as left, so the last stage counts that many fewer.
 	Counted int `json:",omitempty"`
+	// DelayedBefore, if not 0, makes the first walk skip the messages that were delayed at this
+	// delivery ID or later. A picked message that stays in the queue and fails again joins the end
+	// of the delayed messages, so a slow walk could otherwise pick it forever.
+	DelayedBefore uint64 `json:",omitempty"`
 	// WasByArrival says that the first walk was by arrival. The next queue needs the same order.
 	WasByArrival bool `json:",omitempty"`
 }
@@ -43,10 +52,26 @@ const (
 
 // catchesUp reports whether a move has all stages, instead of a single walk.
 func (p *Picker) catchesUp(at *Position) bool {
-	// These moves keep the picked messages in their queue, so every round would find them again.
-	keepsMessages := p.Rooms != nil || p.Way == command.WayNow || p.Way == command.WayTo && p.To == p.Queue.Name
 	// A filter by state needs no rounds, because a walk finds every message that keeps its state.
-	return at.MayCatchUp && !keepsMessages && !p.Filter.SelectsState()
+	return at.MayCatchUp && !p.Filter.SelectsState()
+}
+
+// keepsMessages reports whether the picked messages stay in their queue, where a round would find
+// them again.
+func (p *Picker) keepsMessages() bool {
+	return p.Rooms != nil || p.Way == command.WayNow || p.Way == command.WayTo && p.To == p.Queue.Name
+}
+
+// skipLaterDelays sets DelayedBefore, unless it is set already.
+func (c *CatchUp) skipLaterDelays(s *fsm.State) {
+	c.DelayedBefore = cmp.Or(c.DelayedBefore, s.NextDeliveryID())
+}
+
+// wasDelayedLater reports whether the first walk must skip a message because of DelayedBefore.
+func (p *Position) wasDelayedLater(m *fsm.MessageView) bool {
+	c := &p.CatchUp
+	mayRepeat := c.Stage == StageFirst && !p.Message.ByArrival && c.DelayedBefore != 0
+	return mayRepeat && m.Delayed && m.Delay.Delivery >= c.DelayedBefore
 }
 
 // scanStages advances found.Next through a queue. It returns after a stage that has picked
@@ -71,6 +96,7 @@ func (p *Picker) scanStages(ctx context.Context, queue fsm.ObjectName, scope *fs
 		if !at.Message.AtEnd() {
 			return
 		}
+		at.CatchUp.IsBlocked = at.CatchUp.IsBlocked || at.CatchUp.HasPicked && p.keepsMessages()
 		at.beginNextStage()
 		if found.Count > 0 || at.Message.AtEnd() {
 			return
@@ -96,7 +122,7 @@ func (p *Position) beginNextStage() {
 	switch {
 	case needsRound && !c.IsBlocked:
 		c.Stage = StageMissed
-		p.Message = fsm.MessagePosition{ByArrival: true, SkipsFresh: true}
+		p.Message = fsm.MessagePosition{Sweep: fsm.MessageSweep{SkipsFresh: true}}
 	case c.Stage < StageUnacked:
 		c.Stage = StageUnacked
 		p.Message = fsm.MessagePosition{ByArrival: true, Position: store.Position{Section: store.SectionHeld}}
@@ -142,6 +168,7 @@ func (p *Picker) noteUnmoved(found *Picked) {
 				c.Counted++
 			case m.Acquired == found.deliveries[i]:
 				c.IsBlocked = true // Its destination is probably full.
+				c.skipLaterDelays(s)
 			}
 			i++
 		})

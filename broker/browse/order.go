@@ -18,6 +18,9 @@ func (p *Picker) Start(limited bool) (start Position) {
 	p.View(func(s *fsm.State) {
 		start.Message.ByArrival = s.MovesByArrival(p.VHost, p.command(), limited)
 		start.MayCatchUp = s.FeatureLevel() >= feature.MovesCatchUp
+		if p.Way == command.WayNow {
+			start.CatchUp.skipLaterDelays(s)
+		}
 	})
 	return start
 }

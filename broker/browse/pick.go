@@ -80,7 +80,8 @@ func (p *Picker) Next(ctx context.Context, from Position, limit int) Picked {
 		queues = p.QueueNames(p.VHost)
 	}
 	for i, queue := range queues {
-		at, catchUp := fsm.MessagePosition{ByArrival: from.isByArrival()}, CatchUp{}
+		at := fsm.MessagePosition{ByArrival: from.isByArrival()}
+		catchUp := CatchUp{DelayedBefore: from.CatchUp.DelayedBefore}
 		switch order := bytes.Compare([]byte(queue.Name), from.Queue); {
 		case order < 0 && from.Queue != nil:
 			continue
@@ -127,6 +128,9 @@ func (p *Picker) scan(ctx context.Context, queue fsm.ObjectName, scope *fsm.Undo
 	catchesUp := p.catchesUp(&found.Next)
 	found.Next.Message, exists = p.WalkMessages(ctx, queue, from, func(m *fsm.MessageView) bool {
 		if m.Held && catchesUp && p.skipsUnacked(m, scope, now, &found.Next.CatchUp) {
+			return true
+		}
+		if found.Next.wasDelayedLater(m) {
 			return true
 		}
 		to, take := p.pick(m, scope, now, found)

@@ -1,14 +1,15 @@
 package store
 
-// Sweep is a cursor for Queue.Sweep. The zero value is before the first entry.
+// Sweep is a cursor for Queue.Sweep, and is valid on every replica. The zero value is before the
+// first entry.
 type Sweep struct {
 	// SkipsFresh leaves out the entries that have been ready ever since they were pushed. These are
 	// usually most of a backlog, and Walk never misses them.
 	SkipsFresh bool
 
-	queued   ID     // the last ready or delayed entry that was visited
-	delivery uint64 // the delivery ID of the last unacked entry that was passed
-	near     Entry  // the probable handle of that entry
+	Queued   ID     // the last ready or delayed entry that was visited
+	Delivery uint64 // the delivery ID of the last unacked entry that was passed
+	Near     Entry  // the probable handle of that entry
 }
 
 // Sweep takes one step of a search for which the order does not matter, and reports whether it has
@@ -25,8 +26,8 @@ func (q *Queue) Sweep(c *Sweep, limit int, f func(e Entry, i Info) bool) (atEnd 
 	if !q.sweepUnacked(c, limit, f) {
 		return false
 	}
-	heads := q.store.headsAfter([]*Queue{q}, c.queued, !c.SkipsFresh)
-	c.queued, atEnd = q.store.walkHeads(heads, c.queued, limit, f)
+	heads := q.store.headsAfter([]*Queue{q}, c.Queued, !c.SkipsFresh)
+	c.Queued, atEnd = q.store.walkHeads(heads, c.Queued, limit, f)
 	return atEnd
 }
 
@@ -34,13 +35,13 @@ func (q *Queue) Sweep(c *Sweep, limit int, f func(e Entry, i Info) bool) (atEnd 
 // whether none is left. It skips those whose ID the sweep has reached already.
 func (q *Queue) sweepUnacked(c *Sweep, limit int, f func(e Entry, i Info) bool) (caughtUp bool) {
 	for range limit {
-		e := q.HeldAfter(c.delivery, c.near)
+		e := q.HeldAfter(c.Delivery, c.Near)
 		if e == 0 {
 			return true
 		}
 		info := q.store.Info(e)
-		c.delivery, c.near = info.Hold.Delivery, e
-		isAhead := c.queued.Less(info.ID)
+		c.Delivery, c.Near = info.Hold.Delivery, e
+		isAhead := c.Queued.Less(info.ID)
 		if isAhead && !f(e, info) {
 			return false
 		}

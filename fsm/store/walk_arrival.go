@@ -13,12 +13,6 @@ func (s *Store) WalkByID(queues []*Queue, after ID, limit int, f func(e Entry, i
 	return s.walkHeads(s.headsAfter(queues, after, true), after, limit, f)
 }
 
-// WalkByIDSkippingFresh is like WalkByID, but leaves out the entries that have been ready ever
-// since they were pushed.
-func (s *Store) WalkByIDSkippingFresh(queues []*Queue, after ID, limit int, f func(e Entry, i Info) bool) (last ID, atEnd bool) {
-	return s.walkHeads(s.headsAfter(queues, after, false), after, limit, f)
-}
-
 // walkHeads implements WalkByID. It merges the lists and trees that start at the given heads.
 func (s *Store) walkHeads(heads []head, after ID, limit int, f func(e Entry, i Info) bool) (last ID, atEnd bool) {
 	last = after

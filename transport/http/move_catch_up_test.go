@@ -1,11 +1,15 @@
 package http
 
 import (
+	"context"
 	"fmt"
+	"math/rand/v2"
+	"strings"
 	"sync"
 	"testing"
 
 	"github.com/triagemq/triagemq/broker/browse"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/feature"
 )
 
@@ -108,7 +112,7 @@ func TestUndoReturnsAMissedJobToItsPlaceInAnOrderedKey(t *testing.T) {
 	plain.expectWork(t, "home", "a1 a2 a3")
 }
 
-func TestMovesWithoutRoundsCountRunningJobs(t *testing.T) {
+func TestDryRunAndFilterByStateCountRunningJobs(t *testing.T) {
 	s, _ := startNode(t)
 	s.fillQueue(t, "q", "running", "ready")
 	s.holdFirstJob(t, "q")
@@ -195,4 +199,88 @@ func TestRetriesThatStayInTheirQueueAreCountedOnce(t *testing.T) {
 	})
 	s.settle(t, "other", 2, "reject_requeue_true")
 	s.runSteps(t, []step{{"POST", "moves/%2F/first/undo", "", 200, `"moved_again":2`}})
+}
+
+// steppingNode calls between before each message that a walk visits.
+type steppingNode struct {
+	Broker
+	between func()
+}
+
+func (n *steppingNode) WalkMessages(
+	ctx context.Context, queue fsm.ObjectName, at fsm.MessagePosition, f func(*fsm.MessageView) bool,
+) (fsm.MessagePosition, bool) {
+	more, exists := true, true
+	for more && exists && !at.AtEnd() && ctx.Err() == nil {
+		n.between()
+		at, exists = n.Broker.WalkMessages(ctx, queue, at, func(m *fsm.MessageView) bool {
+			more = f(m)
+			return false
+		})
+	}
+	return at, exists
+}
+
+func TestMoveNeverOverlooksAJobThatWorkersKeepRequeuing(t *testing.T) {
+	for name, request := range map[string]string{
+		"a deletion":          "delete?forever=true&",
+		"a dry run":           "delete?dry_run=true&",
+		"a move to its queue": "move?to=QUEUE&",
+	} {
+		t.Run(name, func(t *testing.T) {
+			plain, node := startNode(t)
+			for seed := range uint64(60) {
+				queue, random := fmt.Sprint("q", seed), rand.New(rand.NewPCG(seed, 0))
+				plain.fillQueue(t, queue, "wanted")
+				scheduled := publishBody(queue, `{"headers":{"x-run-in":3600000}}`, "later", "string")
+				plain.runSteps(t, []step{{"POST", "exchanges/%2F/amq.default/publish", scheduled, 200, `{"routed":true}`}})
+				release := plain.holdFirstJob(t, queue)
+				s := New(Default(), &steppingNode{Broker: node, between: func() {
+					switch {
+					case random.IntN(4) == 0: // The worker does nothing.
+					case release != nil:
+						release()
+						release = nil
+					case plain.move(t, "queues/%2F/"+queue+"/messages/delete?dry_run=true&state=ready").Moved > 0:
+						release = plain.holdFirstJob(t, queue)
+					}
+				}})
+				got := s.move(t, "queues/%2F/"+queue+"/messages/"+strings.Replace(request, "QUEUE", queue, 1)+"body=wanted")
+				if got.Moved > 1 || got.Moved+got.Left == 0 {
+					t.Errorf("seed %d: the result is %+v, want the job taken once or counted as left", seed, got)
+				}
+			}
+		})
+	}
+}
+
+func TestMoveEndsBesideAWorkerThatKeepsFailingItsJobs(t *testing.T) {
+	for _, request := range []string{"hurry?", "move?to=full&", "move?to=full&state=delayed&"} {
+		t.Run(request, func(t *testing.T) {
+			s, _ := startNode(t)
+			s.declareRetrying(t, "q")
+			s.fillQueue(t, "q", "a", "b", "c")
+			s.settle(t, "q", 3, "reject_requeue_true")
+			s.runSteps(t, []step{{"PUT", "queues/%2F/full", `{"arguments":{"x-max-length":1,"x-overflow":"reject-publish"}}`, 201, ""}})
+			s.publishJobs(t, "full", "x")
+
+			// Each request takes one job, which then runs and joins the end of the delayed jobs.
+			picks, after := 0, ""
+			for ; picks < 10; picks++ {
+				result := s.move(t, "queues/%2F/q/messages/"+request+"limit=1&after="+after)
+				if result.Moved+result.Left == 0 {
+					break
+				}
+				if result.Left > 0 {
+					s.move(t, "queues/%2F/q/messages/hurry?limit=1")
+				}
+				s.awaitBody(t, "queues/%2F/q/messages?state=ready", `"payload"`)
+				s.settle(t, "q", 1, "reject_requeue_true")
+				after = *result.Next
+			}
+			if picks != 3 {
+				t.Errorf("the operation picked a job %d times, want each of the 3 jobs once", picks)
+			}
+		})
+	}
 }

@@ -94,7 +94,7 @@ type MessagePosition struct {
 	// Until it reaches the unacked ones, only After advances. A version that does not know this
 	// field therefore starts again at the first message, and misses none.
 	ByArrival bool `json:",omitempty"`
-	// Sweep replaces the walk with that of SweepMessages, unless it is the zero value.
+	// A nonzero Sweep makes WalkMessages delegate to SweepMessages.
 	Sweep MessageSweep `json:",omitzero"`
 }
 
@@ -135,8 +135,8 @@ func (s *State) WalkMessages(queue ObjectName, from MessagePosition, limit int, 
 	return from, true
 }
 
-// NextDeliveryID returns a number that is greater than the Delay.Delivery of all messages that are
-// delayed now. A message that is delayed later gets at least this number.
+// NextDeliveryID returns the next unused delivery ID. Delay.Delivery is below it for the messages
+// that are already delayed, and at least this ID for future delays.
 func (s *State) NextDeliveryID() uint64 { return s.lastDelivery + 1 }
 
 // messageVisitor returns a function that calls f with the view of an entry of q.

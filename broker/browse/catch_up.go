@@ -14,14 +14,14 @@ import (
 // A walk misses a message that becomes due or is requeued in a part of the queue that the walk has
 // finished. After its first walk, a move therefore makes rounds over the messages that have been
 // delivered or delayed, until a round picks nothing. It counts the unacked messages last. Each
-// round is a sweep, so it meets every message that stays in the queue, either waiting or unacked.
+// round uses fsm.State.SweepMessages, so it sees a message even if its state changes meanwhile.
 //
 // The rounds end as soon as a matching message has to stay in the queue, because each further round
 // would count that message again. The result then already says that the move is incomplete. If the
 // leader changes directly after such a step, the next leader may count the step's messages twice.
 //
-// If the picked messages themselves stay in the queue, as in a dry run, the move makes rounds only
-// until it has found one. It therefore never reports that nothing matches if something does.
+// A move that does not remove what it picks, such as a dry run, makes rounds only until it finds a
+// match. That is enough to avoid a false report that nothing matches.
 type CatchUp struct {
 	Stage     Stage `json:",omitempty"`
 	HasPicked bool  `json:",omitempty"` // the current round has picked a message
@@ -32,9 +32,9 @@ type CatchUp struct {
 	// Counted is the number of messages that a consumer received between their pick and the step.
 	// The step has counted them as left, so the last stage counts that many fewer.
 	Counted int `json:",omitempty"`
-	// DelayedBefore, if not 0, makes the first walk skip the messages that were delayed at this
-	// delivery ID or later. A picked message that stays in the queue and fails again joins the end
-	// of the delayed messages, so a slow walk could otherwise pick it forever.
+	// DelayedBefore, if not 0, limits the delayed messages of the first walk to those with a lower
+	// Delay.Delivery. Without it, a slow walk could pick the same message forever, because each
+	// failed delivery puts the message at the end of the delayed list.
 	DelayedBefore uint64 `json:",omitempty"`
 	// WasByArrival says that the first walk was by arrival. The next queue needs the same order.
 	WasByArrival bool `json:",omitempty"`
@@ -80,7 +80,7 @@ func (p *Picker) scanStages(ctx context.Context, queue fsm.ObjectName, scope *fs
 	at := &found.Next
 	at.Order.Unverified = IDRange{}
 	if at.CatchUp.Stage == StageMissed && at.CatchUp.IsBlocked {
-		at.beginNextStage()
+		at.beginNextStage(p.keepsMessages())
 	}
 	for {
 		stayedBefore := found.stayed()
@@ -96,8 +96,7 @@ func (p *Picker) scanStages(ctx context.Context, queue fsm.ObjectName, scope *fs
 		if !at.Message.AtEnd() {
 			return
 		}
-		at.CatchUp.IsBlocked = at.CatchUp.IsBlocked || at.CatchUp.HasPicked && p.keepsMessages()
-		at.beginNextStage()
+		at.beginNextStage(p.keepsMessages())
 		if found.Count > 0 || at.Message.AtEnd() {
 			return
 		}
@@ -111,9 +110,14 @@ func (found *Picked) stayed() int {
 }
 
 // beginNextStage moves the position to the start of the next stage, if there is one.
-func (p *Position) beginNextStage() {
+func (p *Position) beginNextStage(keepsMessages bool) {
 	c := &p.CatchUp
 	c.WasByArrival = p.isByArrival()
+	hasMatched := c.HasPicked || c.Stage == StageFirst && c.IsBlocked
+	if keepsMessages && hasMatched {
+		p.Message = fsm.MessagePosition{ByArrival: c.WasByArrival, Position: store.Position{Section: store.SectionNone}}
+		return
+	}
 	needsRound := c.Stage == StageFirst || c.HasPicked
 	if c.Stage >= StageUnacked {
 		needsRound, c.SawUnacked = c.SawUnacked, false
@@ -139,6 +143,9 @@ func (p *Position) isByArrival() bool {
 
 // skipsUnacked reports whether the current stage must not count an unacked message.
 func (p *Picker) skipsUnacked(m *fsm.MessageView, scope *fsm.UndoScope, nowMillis int64, c *CatchUp) bool {
+	if c.Stage == StageFirst && p.keepsMessages() {
+		return false // The move has no further stage if this one finds a match.
+	}
 	var probe Picked
 	p.pick(m, scope, nowMillis, &probe)
 	matches := probe.Left > 0

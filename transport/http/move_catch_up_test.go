@@ -201,7 +201,7 @@ func TestRetriesThatStayInTheirQueueAreCountedOnce(t *testing.T) {
 	s.runSteps(t, []step{{"POST", "moves/%2F/first/undo", "", 200, `"moved_again":2`}})
 }
 
-// steppingNode calls between before each message that a walk visits.
+// steppingNode runs a callback before each message that a walk visits.
 type steppingNode struct {
 	Broker
 	between func()
@@ -264,7 +264,7 @@ func TestMoveEndsBesideAWorkerThatKeepsFailingItsJobs(t *testing.T) {
 			s.runSteps(t, []step{{"PUT", "queues/%2F/full", `{"arguments":{"x-max-length":1,"x-overflow":"reject-publish"}}`, 201, ""}})
 			s.publishJobs(t, "full", "x")
 
-			// Each request takes one job, which then runs and joins the end of the delayed jobs.
+			// Each request picks one job, which then fails and goes to the end of the delayed list.
 			picks, after := 0, ""
 			for ; picks < 10; picks++ {
 				result := s.move(t, "queues/%2F/q/messages/"+request+"limit=1&after="+after)
@@ -282,5 +282,20 @@ func TestMoveEndsBesideAWorkerThatKeepsFailingItsJobs(t *testing.T) {
 				t.Errorf("the operation picked a job %d times, want each of the 3 jobs once", picks)
 			}
 		})
+	}
+}
+
+func TestHurryDoesNotCountItsOwnJobAsRunning(t *testing.T) {
+	plain, node := startNode(t)
+	plain.declareRetrying(t, "q")
+	plain.fillQueue(t, "q", "a")
+	plain.settle(t, "q", 1, "reject_requeue_true")
+	s := New(Default(), &steppingNode{Broker: node, between: func() {
+		if plain.move(t, "queues/%2F/q/messages/delete?dry_run=true&state=ready").Moved > 0 {
+			plain.holdFirstJob(t, "q")
+		}
+	}})
+	if got := s.move(t, "queues/%2F/q/messages/hurry"); got.Moved != 1 || got.Left != 0 {
+		t.Errorf("the result is %+v, want 1 moved and none left", got)
 	}
 }

@@ -219,7 +219,7 @@ func (m *moveCommand) warnOfEarlyJobs(plan *movePlan) {
 
 // runParts runs the moves one after the other, until one fails. It returns those that it started.
 func (m *moveCommand) runParts(ctx context.Context, c *api.Client, parts []movePart, plan *movePlan) (moves []moveInfo, err error) {
-	// More jobs may match than the dry run has counted, so the first move gets the unused limit.
+	// The dry run may undercount, so the remainder of --limit is added to the first move's limit.
 	unused := int(m.limit) - plan.Moved
 	for _, part := range parts {
 		if part.expected == 0 {
@@ -316,8 +316,8 @@ func explainOldVersion(err error, missing string) error {
 }
 
 // start starts the move in the cluster. A request whose response was lost may have started the
-// move, so the command chooses the move's name itself and looks it up before it retries. limit
-// applies only with --limit.
+// move, so the command chooses the move's name itself and looks it up before it retries. The
+// limit argument is ignored unless --limit is set.
 func (m *moveCommand) start(ctx context.Context, c *api.Client, part movePart, upTo uint64, limit int) (move moveInfo, err error) {
 	query := m.query()
 	name := rand.Text()[:10]

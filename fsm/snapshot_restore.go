@@ -104,6 +104,9 @@ func (r *restorer) head() []continuationRecord {
 	s.env.LastSerial = r.Uint(math.MaxUint64)
 	r.LastSerial = s.env.LastSerial
 	s.lastDelivery = r.Uint(math.MaxUint64)
+	if s.lastDelivery < s.store.LastDeliveryID() {
+		r.Fail(record.ErrValue)
+	}
 	flag := r.Flags()
 	s.users.Initialized = flag(0)
 	if flag(1) {
@@ -479,7 +482,7 @@ func (r *restorer) restoreUnacked() {
 		h := &info.Hold
 		restoreRunning(s, e, &info)
 		if rc, _ := s.store.Receipt(e); rc.UntilMillis != 0 {
-			if gen := s.generations[info.Queue]; gen == nil || gen.queue == nil && !gen.draining || h.Delivery > s.lastDelivery {
+			if gen := s.generations[info.Queue]; gen == nil || gen.queue == nil && !gen.draining {
 				r.Fail(record.ErrReference)
 			}
 			return // a lease has no owner
@@ -511,6 +514,9 @@ func (r *restorer) restoreUnacked() {
 	//fsm:unordered a sum does not depend on the order
 	for _, gen := range s.generations {
 		entries += gen.queued() + gen.messages.Held()
+		if gen.messages.LastID().Index > s.applied {
+			r.Fail(record.ErrReference)
+		}
 	}
 	if entries != s.store.Stats().Entries {
 		r.Fail(record.ErrReference)

@@ -80,6 +80,12 @@ func TestRestoreOfContradictoryObjects(t *testing.T) {
 		want    error
 	}{
 		"nothing": {func(*State, *vhost) {}, nil},
+		"delivery counter behind an unacked message": {func(s *State, _ *vhost) {
+			s.lastDelivery = s.store.LastDeliveryID() - 1
+		}, record.ErrValue},
+		"message from a future entry": {func(s *State, v *vhost) {
+			s.applied = v.queues["q"].newest().messages.LastID().Index - 1
+		}, record.ErrReference},
 		"two streams of job records": {func(s *State, v *vhost) {
 			v.jobs.stream = nil
 			s.appendJobEvent(v, &job.Event{}, dayMillis)
@@ -116,6 +122,7 @@ func TestRestoreOfContradictoryObjects(t *testing.T) {
 				d.apply(&command.Consume{Ref: driverChannel, Queue: queue, Tag: queue})
 			}
 			d.apply(keepFor(dayMillis), jobFor("q", "a"), getFrom("q"), failureOf("x", "boom"), failureOf("y", "boom"))
+			d.apply(jobFor("q", "b"), getFrom("q"))
 			c.corrupt(d.state, d.state.vhosts["/"])
 			if _, err := Restore(Options{}, bytes.NewReader(snapshotBytes(t, d.state))); !errors.Is(err, c.want) {
 				t.Errorf("Restore() error = %v, want %v", err, c.want)

@@ -49,6 +49,9 @@ type Placement struct {
 	Key           Key   // ignored unless the queue uses a KeyIndex
 }
 
+// LastID returns the ID that the next pushed entry must exceed.
+func (q *Queue) LastID() ID { return q.last }
+
 // Push appends an entry for m, which gains a reference. id must be greater than every earlier ID in
 // this queue. Entries with an expiry or a delay need IDs that are unique in the whole Store,
 // because IDs break ties between equal deadlines.
@@ -114,6 +117,9 @@ func (q *Queue) requeue(e Entry, r *entryRecord) {
 	q.ready++
 	q.readyBytes += int64(r.bodyBytes)
 }
+
+// LastDeliveryID returns the ID that the next hold or delay must exceed.
+func (s *Store) LastDeliveryID() uint64 { return s.lastDelivery }
 
 // advanceDeliveryID records a new delivery ID, which must be greater than all earlier ones.
 func (s *Store) advanceDeliveryID(delivery uint64) {

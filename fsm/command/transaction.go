@@ -33,6 +33,8 @@ type TransactionRequest struct {
 	ProducerEpoch
 	// ConnectedAt is the last log index that the sender had applied before it read the first
 	// request of the client's connection. It exposes requests that the client has given up on.
+	// For StageOffsets, the sender notes the index again when the ID ends a transaction on that
+	// connection.
 	ConnectedAt uint64
 }
 

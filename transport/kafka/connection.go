@@ -53,6 +53,7 @@ type connection struct {
 	greeted                   bool   // the client has sent a request
 	isOtherThanKafkaJS        bool   // it has sent one that KafkaJS does not send
 	connectedAt               uint64 // see command.TransactionRequest
+	lastEnd                   answeredEnd
 	unread                    unreadRequests
 	cursors                   fetchPlaces
 	blockedBatches            blockedBatches

@@ -135,6 +135,12 @@ func (c *call) joinTransaction(join *command.JoinTransaction) (_ broker.Reply, c
 	})
 }
 
+// answeredEnd describes the last successful EndTxn of a connection.
+type answeredEnd struct {
+	transactionalID string
+	index           uint64 // the last log index that the node had applied before it answered
+}
+
 // endTxn commits or aborts a transaction. When it answers, this node already shows the outcome.
 func endTxn(c *call, request *kmsg.EndTxnRequest) (*kmsg.EndTxnResponse, error) {
 	end := command.EndTransaction{
@@ -153,6 +159,9 @@ func endTxn(c *call, request *kmsg.EndTxnRequest) (*kmsg.EndTxnResponse, error) 
 	if mayBeOutdated := err != nil; mayBeOutdated && c.conn.looksLikeKafkaJS() {
 		c.view(func(s *fsm.State) { end.ConnectedAt = s.Applied() })
 		reply, code, err = c.doForTransaction(end.TransactionalID, build)
+	}
+	if code == 0 { // If err is not nil, the connection closes.
+		c.view(func(s *fsm.State) { c.conn.lastEnd = answeredEnd{end.TransactionalID, s.Applied()} })
 	}
 	response := kmsg.NewPtrEndTxnResponse()
 	response.ErrorCode, response.ProducerID, response.ProducerEpoch = code, -1, -1

@@ -52,6 +52,11 @@ func (c *call) stageOffsets(request *kmsg.TxnOffsetCommitRequest, offsets []comm
 		TransactionRequest: c.transactionRequest(request.TransactionalID, request.ProducerID, request.ProducerEpoch),
 		Joins:              c.version >= offsetsVersionJoins, Group: request.Group, Generation: -1, Offsets: offsets,
 	}
+	// A producer waits for the response to its EndTxn, so these offsets were sent after that
+	// response. With the connection's original index, they could be refused after every abort.
+	if end := c.conn.lastEnd; end.transactionalID == stage.TransactionalID {
+		stage.ConnectedAt = end.index
+	}
 	if c.version >= offsetsVersionMember {
 		stage.GroupMember, stage.Generation = groupMemberOf(request.MemberID, request.InstanceID), int64(request.Generation)
 	}

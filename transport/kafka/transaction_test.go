@@ -252,6 +252,51 @@ func TestDelayedRequestsCloseTheirConnection(t *testing.T) {
 	}
 }
 
+// KafkaJS cannot repeat a TxnOffsetCommit, so it aborts and begins again on the same connection.
+func TestOffsetsAreAcceptedOnTheConnectionThatAborted(t *testing.T) {
+	p := start(t).recordTopic(1).transactor("id")
+	p.abandonOffsets()
+	wantCode(t, "TxnOffsetCommit", p.stage(1, p.stageRequest(5)), nil)
+	wantCode(t, "EndTxn", p.end(1, true), nil)
+	if got := p.fetchOffset(true); got.Offset != 5 {
+		t.Errorf("the offset is %+v, want 5", got)
+	}
+}
+
+func TestAbandonedOffsetsAreRefusedOnAnotherConnection(t *testing.T) {
+	for name, between := range map[string]func(first *rawTransactor){
+		"no request": func(*rawTransactor) {},
+		"a failed EndTxn": func(first *rawTransactor) {
+			fenced := *first
+			fenced.epoch++
+			wantCode(t, "the EndTxn", fenced.end(1, false), kerr.InvalidProducerEpoch)
+		},
+		"an EndTxn of another ID": func(first *rawTransactor) {
+			other := first.transactor("other")
+			other.begin()
+			wantCode(t, "the other EndTxn", other.end(1, true), nil)
+		},
+	} {
+		f := start(t)
+		first := f.recordTopic(1).transactor("id")
+		first.abandonOffsets()
+		first.on(f.dial()).abandonOffsets()
+		between(first)
+		first.send(1, first.stageRequest(1))
+		first.wantClosedBecause("TxnOffsetCommit refused: the request may be outdated")
+		if got := f.transactionalID("id").Offsets; len(got) != 0 {
+			t.Errorf("after %s, the transaction has the offsets %+v", name, got)
+		}
+	}
+}
+
+// abandonOffsets announces offsets, aborts without sending them, and announces them again.
+func (p *rawTransactor) abandonOffsets() {
+	wantCode(p.t, "AddOffsetsToTxn", p.addGroup(1, "g"), nil)
+	wantCode(p.t, "the abort", p.end(1, false), nil)
+	wantCode(p.t, "AddOffsetsToTxn after the abort", p.addGroup(1, "g"), nil)
+}
+
 func TestFencedCodeDependsOnTheVersion(t *testing.T) {
 	topic := start(t).recordTopic(1)
 	zombie := topic.transactor("id")

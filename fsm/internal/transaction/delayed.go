@@ -19,7 +19,8 @@ import (
 // node closes a refused connection, so a client that was still using it tries again on a new one.
 //
 // Clients send offsets to the coordinator of their group, and the other requests to that of their
-// transaction, so each group is tracked separately.
+// transaction, so each group is tracked separately. For offsets, a connection also counts as opened
+// when it last ended a transaction of the ID.
 
 // lastRequest identifies the latest request of one kind. The zero value accepts any connection.
 type lastRequest struct {

@@ -46,13 +46,14 @@ func outcomeMutants() []Mutant {
 			Trial: Trial{Workloads: []string{"delay"}, Faults: []string{"kill", "pause"}, Length: 20 * time.Second, Checkers: []string{"delay"}},
 		},
 		{
-			Name: "dead-letter-in-two-steps", About: "a rejected message is removed at once and dead-lettered 200 ms later, so losing a node in between loses it",
+			// The gap must outlast the time that a busy leader needs to notice the loss of a node.
+			Name: "dead-letter-in-two-steps", About: "a rejected message is removed at once and dead-lettered 2 s later, so losing a node in between loses it",
 			Bug: []Edit{
 				{"fsm/delivery_settle.go", `
 		s.deadLetter(gen, e, &info, d)
 `, `
 		if d.reason == reasonRejected {
-			s.pendingDead = append(s.pendingDead, deferredDeath{ch.session.origin, ch.session.origin.boot, gen, e, s.env.NowMillis + 200})
+			s.pendingDead = append(s.pendingDead, deferredDeath{ch.session.origin, ch.session.origin.boot, gen, e, s.env.NowMillis + 2000})
 			break
 		}
 		s.deadLetter(gen, e, &info, d)

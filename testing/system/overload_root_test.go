@@ -233,6 +233,7 @@ func (f *overload) withoutQuota(way overloadWay) time.Duration {
 
 func (f *overload) withQuota(way overloadWay, length time.Duration) {
 	f.await("the disks to be freed", f.areDisksFree)
+	f.await("the memory to be freed", f.isMemoryFree)
 	f.must("PUT", "vhost-limits/%2F/max-bytes", fmt.Sprintf(`{"value":%d}`, overloadQuotaBytes))
 	f.must("PUT", "vhost-limits/%2F/max-messages", `{"value":200000}`)
 	confirm, blocked := f.otherTenant()
@@ -262,6 +263,22 @@ func (f *overload) areDisksFree() bool {
 	getJSON(f.T, f.node, "/api/nodes", &nodes)
 	for _, n := range nodes {
 		if snapshotBytes := n.Limit - overloadDiskLowBytes; n.Free-snapshotBytes < overloadDiskBytes/2 {
+			return false
+		}
+	}
+	return true
+}
+
+// isMemoryFree reports whether each node has room for the quota below its watermark. The absence
+// of an alarm is not enough, because a deleted backlog can stay in memory for a few seconds.
+func (f *overload) isMemoryFree() bool {
+	var nodes []struct {
+		Used  int64 `json:"mem_used"`
+		Limit int64 `json:"mem_limit"`
+	}
+	getJSON(f.T, f.node, "/api/nodes", &nodes)
+	for _, n := range nodes {
+		if n.Limit-n.Used < overloadQuotaBytes {
 			return false
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/triagemq/triagemq/testing/harness"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 const (
@@ -232,8 +233,7 @@ func (f *overload) withoutQuota(way overloadWay) time.Duration {
 }
 
 func (f *overload) withQuota(way overloadWay, length time.Duration) {
-	f.await("the disks to be freed", f.areDisksFree)
-	f.await("the memory to be freed", f.isMemoryFree)
+	f.await("the disks and the memory to be freed", f.isBacklogFreed)
 	f.must("PUT", "vhost-limits/%2F/max-bytes", fmt.Sprintf(`{"value":%d}`, overloadQuotaBytes))
 	f.must("PUT", "vhost-limits/%2F/max-messages", `{"value":200000}`)
 	confirm, blocked := f.otherTenant()
@@ -253,32 +253,15 @@ func (f *overload) withQuota(way overloadWay, length time.Duration) {
 	f.Logf("with a quota, %d MiB are free, and the last error was: %.200v", freeMiB(f.T, f.node.DataDir), f.lastErr)
 }
 
-// areDisksFree reports whether half of each disk is free, apart from the space that its node
-// reserves for a snapshot. That space can include a deleted backlog for some seconds.
-func (f *overload) areDisksFree() bool {
-	var nodes []struct {
-		Free  int64 `json:"disk_free"`
-		Limit int64 `json:"disk_free_limit"`
-	}
+// isBacklogFreed reports whether each node has room for the quota below its memory watermark, and
+// half of its disk free, apart from the space that it reserves for a snapshot. A deleted backlog
+// can stay in memory and in that space for some seconds, even without an alarm.
+func (f *overload) isBacklogFreed() bool {
+	var nodes []schema.Node
 	getJSON(f.T, f.node, "/api/nodes", &nodes)
 	for _, n := range nodes {
-		if snapshotBytes := n.Limit - overloadDiskLowBytes; n.Free-snapshotBytes < overloadDiskBytes/2 {
-			return false
-		}
-	}
-	return true
-}
-
-// isMemoryFree reports whether each node has room for the quota below its watermark. The absence
-// of an alarm is not enough, because a deleted backlog can stay in memory for a few seconds.
-func (f *overload) isMemoryFree() bool {
-	var nodes []struct {
-		Used  int64 `json:"mem_used"`
-		Limit int64 `json:"mem_limit"`
-	}
-	getJSON(f.T, f.node, "/api/nodes", &nodes)
-	for _, n := range nodes {
-		if n.Limit-n.Used < overloadQuotaBytes {
+		snapshotBytes := n.DiskFreeLimit - overloadDiskLowBytes
+		if n.DiskFree-snapshotBytes < overloadDiskBytes/2 || n.MemLimit-n.MemUsed < overloadQuotaBytes {
 			return false
 		}
 	}

@@ -7,7 +7,11 @@ const readline = require('node:readline');
 const {once} = require('node:events');
 const {Kafka, CompressionTypes, ConfigResourceTypes, KafkaJSConnectionError} = require('kafkajs');
 
-const kafka = new Kafka({brokers: process.env.KAFKA_NODES.split(',')});
+const brokers = process.env.KAFKA_NODES.split(',');
+const kafka = new Kafka({brokers});
+// KafkaJS asks a random node for the coordinator. If one of three nodes has stopped, one lookup in
+// 729 picks it in all six default attempts. Sixteen shorter retries take the same 9.3 seconds.
+const kafkaForTransactions = new Kafka({brokers, retry: {retries: 16, maxRetryTime: 600}});
 
 async function create(topic) {
   const client = kafka.admin();
@@ -86,7 +90,7 @@ async function transact(topic, outcome, offset) {
 }
 
 async function connectProducer(transactionalId) {
-  const producer = kafka.producer({transactionalId, idempotent: true, maxInFlightRequests: 1});
+  const producer = kafkaForTransactions.producer({transactionalId, idempotent: true, maxInFlightRequests: 1});
   await producer.connect();
   return producer;
 }
@@ -104,7 +108,7 @@ async function hasStopped(error) {
 }
 
 async function committedOffset(groupId, topic) {
-  const client = kafka.admin();
+  const client = kafkaForTransactions.admin();
   await client.connect();
   const [{partitions}] = await client.fetchOffsets({groupId, topics: [topic]});
   await client.disconnect();

@@ -68,7 +68,7 @@ func replay(in *Invocation) error {
 
 func deleteDead(in *Invocation) error {
 	m := in.newMoveCommand()
-	forever := m.fs.Bool("forever", false, "delete permanently, which frees memory at once and cannot be undone")
+	forever := m.fs.Bool("forever", false, "delete permanently, which frees memory sooner but cannot be undone")
 	queues, err := in.parseDead(m.fs, m.filter, 1)
 	if err != nil {
 		return err

@@ -104,7 +104,7 @@ func moveTo(in *Invocation) error {
 
 func deleteMessages(in *Invocation) error {
 	m := in.newMoveCommand()
-	forever := m.fs.Bool("forever", false, "delete permanently, which frees memory at once and cannot be undone")
+	forever := m.fs.Bool("forever", false, "delete permanently, which frees memory sooner but cannot be undone")
 	m.skipReason = "unacked"
 	err := m.runOnQueue("delete", "Deleted", func() error {
 		m.undoable = !*forever

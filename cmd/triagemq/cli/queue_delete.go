@@ -21,7 +21,7 @@ func purgeQueue(in *Invocation) error {
 	var yes bool
 	addVHostFlag(cmd.fs, &vhost)
 	addYesFlag(cmd.fs, &yes)
-	forever := cmd.fs.Bool("forever", false, "delete permanently, which frees memory at once and cannot be undone")
+	forever := cmd.fs.Bool("forever", false, "delete permanently, which frees memory sooner but cannot be undone")
 	dryRun := cmd.fs.Bool("dry-run", false, "show how many messages would be deleted, and change nothing")
 	asJSON := cmd.fs.Bool("json", false, "print the result as JSON")
 	words, err := cmd.open(1)

@@ -80,7 +80,7 @@ function MoveDialog({way, title = titles[way], vhost, queue, filter, onStart, cl
             type="checkbox"
             checked=${forever}
             onChange=${event => setForever(event.target.checked)}
-          /> Delete permanently (frees the memory immediately and cannot be undone)
+          /> Delete permanently (frees memory sooner but cannot be undone)
         </label>
       `}
       ${sends &&

@@ -34,7 +34,7 @@ function PurgeDialog({queue: q, counts, close}) {
             type="checkbox"
             checked=${forever}
             onChange=${event => setForever(event.target.checked)}
-          /> Purge permanently (frees the memory immediately and cannot be undone)
+          /> Purge permanently (frees memory sooner but cannot be undone)
         </label>
       `}
     <//>

@@ -68,6 +68,7 @@ func (m *memoryRun) awaitReplay(n *harness.Node, goal uint64) {
 	m.Helper()
 	var applied uint64
 	m.awaitWhileRising("applied entries", func() int64 { return int64(applied) }, func() (err error) {
+		m.checkAlive()
 		if applied, err = n.Applied(m.Context()); err == nil && applied < goal {
 			return fmt.Errorf("%s has not reached the index %d", n.Name, goal)
 		}
@@ -89,17 +90,18 @@ func (m *memoryRun) fill(ch *amqp.Channel, count int, p amqp.Publishing) {
 func (m *memoryRun) awaitAllIn(n *harness.Node, queue string, count int) {
 	m.Helper()
 	began := time.Now()
-	check(m.T, harness.Poll(within(m.T, 5*time.Minute), func() error {
+	var length int
+	m.awaitWhileRising("messages in "+queue, func() int64 { return int64(length) }, func() (err error) {
 		for k, g := range m.groups {
 			if kills := must(g.Kills())(m.T); kills > 0 {
 				m.Fatalf("%s ran out of memory and was killed while messages were moving to %s", m.c.Nodes[k].Name, queue)
 			}
 		}
-		length, err := harness.QueueLength(n, queue)
+		length, err = harness.QueueLength(n, queue)
 		if err == nil && length != count {
 			err = fmt.Errorf("%s has %d messages, want %d", queue, length, count)
 		}
 		return err
-	}))
+	})
 	m.Logf("all messages are in %s after %.1f s; %s", queue, time.Since(began).Seconds(), m.peaks())
 }

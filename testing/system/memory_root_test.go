@@ -305,7 +305,10 @@ func (m *memoryRun) drain() {
 // awaitWhileDraining waits until condition returns nil, for as long as messages are consumed.
 func (m *memoryRun) awaitWhileDraining(condition func() error) {
 	m.Helper()
-	m.awaitWhileRising("consumed messages", m.drained.Load, condition)
+	m.awaitWhileRising("consumed messages", m.drained.Load, func() error {
+		m.checkAlive()
+		return condition()
+	})
 }
 
 // awaitWhileRising waits until condition returns nil. A backlog can have over a million messages,
@@ -315,7 +318,6 @@ func (m *memoryRun) awaitWhileRising(what string, count func() int64, condition 
 	const stallMax = 3 * time.Minute
 	highest, progressed := count(), time.Now()
 	check(m.T, harness.Poll(m.Context(), func() error {
-		m.checkAlive()
 		if now := count(); now > highest {
 			highest, progressed = now, time.Now()
 		}

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -76,23 +77,51 @@ func (e *exposedNode) checkRequests(t *testing.T, clients int, login bool, metho
 	var all sync.WaitGroup
 	for range clients {
 		all.Go(func() {
-			r, _ := http.NewRequestWithContext(t.Context(), method, "http://"+e.HTTP+path, strings.NewReader(body))
-			if r.Close = true; login {
-				r.SetBasicAuth("guest", "guest")
-			}
-			reply, err := http.DefaultClient.Do(r)
-			if err != nil {
-				t.Errorf("%s %.60s: %v", method, path, err)
-				return
-			}
-			defer reply.Body.Close()
-			start, _ := io.ReadAll(io.LimitReader(reply.Body, 300))
-			if _, err := io.Copy(io.Discard, reply.Body); err != nil || reply.StatusCode != status || !strings.Contains(string(start), contains) {
-				t.Errorf("%s %.60s = %d %s, read error %v; want status %d and a body that contains %q", method, path, reply.StatusCode, start, err, status, contains)
+			got, start, err := e.request(t, login, method, path, body)
+			if err != nil || got != status || !strings.Contains(start, contains) {
+				t.Errorf("%s %.60s = %d %s, error %v; want status %d and a body that contains %q", method, path, got, start, err, status, contains)
 			}
 		})
 	}
 	all.Wait()
+}
+
+// checkTwoReads reads a path from two clients at once. The node serves them in turn, and refuses
+// the second if the first is slow. That request must succeed when it is repeated afterward.
+func (e *exposedNode) checkTwoReads(t *testing.T, path string) {
+	var refused atomic.Bool
+	var all sync.WaitGroup
+	for range 2 {
+		all.Go(func() {
+			got, start, err := e.request(t, true, "GET", path, "")
+			if strings.Contains(start, "too many requests of this kind") && refused.CompareAndSwap(false, true) {
+				return
+			}
+			if err != nil || got != http.StatusOK {
+				t.Errorf("GET %s = %d %s, error %v; want status 200", path, got, start, err)
+			}
+		})
+	}
+	all.Wait()
+	if refused.Load() {
+		e.checkRequests(t, 1, true, "GET", path, "", http.StatusOK, "")
+	}
+}
+
+// request reads the whole response to a request, and returns its status and its first 300 bytes.
+func (e *exposedNode) request(t *testing.T, login bool, method, path, body string) (status int, start string, err error) {
+	r, _ := http.NewRequestWithContext(t.Context(), method, "http://"+e.HTTP+path, strings.NewReader(body))
+	if r.Close = true; login {
+		r.SetBasicAuth("guest", "guest")
+	}
+	reply, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return 0, "", err
+	}
+	defer reply.Body.Close()
+	first, _ := io.ReadAll(io.LimitReader(reply.Body, 300))
+	_, err = io.Copy(io.Discard, reply.Body)
+	return reply.StatusCode, string(first), err
 }
 
 // stall opens connections that send a text and then neither send nor read.
@@ -178,9 +207,7 @@ func TestRootManagementPortCannotExhaustANode(t *testing.T) {
 		e.checkRequests(t, 1, true, "GET", "/api/overview?columns=object_totals.queues", "", 200, "50001")
 	})
 	for _, path := range []string{"/api/queues", "/api/bindings", "/api/definitions", "/metrics/per-object", "/metrics"} {
-		e.during(t, "reading "+path, func(t *testing.T) {
-			e.checkRequests(t, 2, true, "GET", path, "", 200, "")
-		})
+		e.during(t, "reading "+path, func(t *testing.T) { e.checkTwoReads(t, path) })
 	}
 	e.during(t, "stalled downloads", func(t *testing.T) {
 		e.stall(t, 200, "GET /api/queues HTTP/1.1\r\nHost: x\r\n"+asGuest+"\r\n")

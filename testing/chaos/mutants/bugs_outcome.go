@@ -99,7 +99,8 @@ func (s *State) settleTags(ch *channel, req *settleRequest) {
 		s.settleTags(ch, req)
 	}
 `}},
-			Trial: Trial{Workloads: []string{"move"}, Faults: []string{"kill"}, Length: time.Minute, Checkers: []string{"move"}},
+			// One minute on a busy machine has so few transactions that the bug may not occur.
+			Trial: Trial{Workloads: []string{"move"}, Faults: []string{"kill"}, Length: 3 * time.Minute, Checkers: []string{"move"}},
 		},
 		{
 			Name: "redelivery-unmarked", About: "messages requeued from a lost node are delivered without the redelivered flag",

@@ -18,6 +18,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/triagemq/triagemq/testing/harness"
+	"github.com/triagemq/triagemq/transport/httpport"
 )
 
 // exposedNode is a node that is limited to 512 MiB, with an AMQP publisher that waits for each
@@ -87,14 +88,17 @@ func (e *exposedNode) checkRequests(t *testing.T, clients int, login bool, metho
 }
 
 // checkTwoReads reads a path from two clients at once. The node serves them in turn, and refuses
-// the second if the first is slow. That request must succeed when it is repeated afterward.
+// the second only after it has waited for AdmissionTimeout. That request must succeed when it is
+// repeated afterward.
 func (e *exposedNode) checkTwoReads(t *testing.T, path string) {
 	var refused atomic.Bool
 	var all sync.WaitGroup
 	for range 2 {
 		all.Go(func() {
+			began := time.Now()
 			got, start, err := e.request(t, true, "GET", path, "")
-			if strings.Contains(start, "too many requests of this kind") && refused.CompareAndSwap(false, true) {
+			isBusy := err == nil && got == http.StatusServiceUnavailable && strings.Contains(start, "too many requests of this kind")
+			if isBusy && time.Since(began) >= httpport.AdmissionTimeout && refused.CompareAndSwap(false, true) {
 				return
 			}
 			if err != nil || got != http.StatusOK {

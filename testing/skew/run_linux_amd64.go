@@ -23,11 +23,15 @@ func Run(clock *Clock, program string, args []string) (status int, err error) {
 	// thread as the death of the program's parent.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
+	// Catch signals before the program starts. Otherwise, an early signal would kill this process.
+	signals := make(chan os.Signal, 4)
+	signal.Notify(signals, unix.SIGTERM, unix.SIGINT)
+	defer signal.Stop(signals)
 	pid, err := start(clock, program, args)
 	if err != nil {
 		return 0, err
 	}
-	return supervise(pid)
+	return supervise(pid, signals)
 }
 
 // start forks from this thread, installs the clock in the new program, and lets it run.
@@ -73,18 +77,21 @@ func wait(pid int) (w unix.WaitStatus, err error) {
 }
 
 // supervise forwards signals to the program until it exits, and returns its exit status.
-func supervise(pid int) (status int, err error) {
-	signals := make(chan os.Signal, 4)
-	signal.Notify(signals, unix.SIGTERM, unix.SIGINT)
+func supervise(pid int, signals <-chan os.Signal) (status int, err error) {
+	exited := make(chan struct{})
 	var forwarding sync.WaitGroup
 	forwarding.Go(func() {
-		for s := range signals {
-			_ = unix.Kill(pid, s.(unix.Signal)) // The program may have exited already.
+		for {
+			select {
+			case s := <-signals:
+				_ = unix.Kill(pid, s.(unix.Signal)) // The program may have exited already.
+			case <-exited:
+				return
+			}
 		}
 	})
 	w, err := wait(pid)
-	signal.Stop(signals)
-	close(signals)
+	close(exited)
 	forwarding.Wait()
 	if w.Signaled() {
 		return 128 + int(w.Signal()), err

@@ -101,6 +101,18 @@ func TestSignals(t *testing.T) {
 	}
 }
 
+// TestSignalAtStart checks that SIGTERM is forwarded even if it arrives just after the program has
+// started. Its timing depends on the scheduler, so the test tries many times.
+func TestSignalAtStart(t *testing.T) {
+	skewed, clockFile := buildSkewed(t), filepath.Join(t.TempDir(), "clock")
+	for range 200 {
+		err := exec.Command(skewed, clockFile, "sh", "-c", "kill -TERM $PPID; exec sleep 10").Run()
+		if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 128+int(syscall.SIGTERM) {
+			t.Fatalf("Run() = %v, want exit status 143", err)
+		}
+	}
+}
+
 // program is the test binary running as a child process with an adjustable wall clock.
 type program struct {
 	cmd    *exec.Cmd

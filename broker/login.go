@@ -49,7 +49,7 @@ func (n *Node) Login(ctx context.Context, user, password, remoteAddr string) (Id
 }
 
 // LoginRemembered is like Login, but accepts only a password that this node has verified before. It
-// never waits and computes no slow hash.
+// does not wait for the replica to catch up, and computes no slow hash.
 func (n *Node) LoginRemembered(user, password, remoteAddr string) (who Identity, ok bool) {
 	return n.auth.LoginCached(user, password, remoteAddr)
 }

@@ -34,11 +34,11 @@ var errLoginsBusy = busy("this node is checking too many passwords; try again sh
 // loginThrottle limits how fast passwords can be guessed, and the CPU time that guesses take.
 //
 // A login passes two rate limiters, called gates. The first is keyed by address and user name, and
-// limits guesses. It comes before even the cheap comparison with a cached password, which would
-// otherwise reveal the right password to an attacker. The second is keyed by address, and limits
-// slow hashes. A client whose password is cached skips it, and so never waits for failures with
-// other user names. Logins wait at a gate and are not refused at once, so that an attacker can
-// delay a legitimate user but not lock them out.
+// limits guesses. Even a login with a cached password waits there, because a quick answer would
+// reveal the right password to an attacker. The second is keyed by address, and limits slow hashes.
+// A client whose password is cached skips it, and so never waits for failures with other user
+// names. Logins wait at a gate and are not refused at once, so that an attacker can delay a
+// legitimate user but not lock them out.
 type loginThrottle struct {
 	// hashing is a semaphore that lets HTTP logins compute one password hash at a time. The broker
 	// allows two, so one is left for AMQP logins.
@@ -72,6 +72,12 @@ func newLoginThrottle() *loginThrottle {
 
 // checkPassword logs a user in with a password, subject to the throttle.
 func (s *Server) checkPassword(ctx context.Context, user, password, remoteAddr string) (broker.Identity, error) {
+	// These reads can wait for the state's lock. Inside the gate, each login would also wait for the
+	// reads of all logins before it. The response must not depend on remembered until the gate has
+	// admitted the login.
+	record, _ := s.broker.User(user)
+	identity, remembered := s.broker.LoginRemembered(user, password, remoteAddr)
+
 	wait, cancel := context.WithTimeout(ctx, loginWaitTimeout)
 	defer cancel()
 	g, leave, err := s.throttle.enter(wait, gateKey{httpport.SourceOf(remoteAddr), sha256.Sum256([]byte(user))})
@@ -82,7 +88,6 @@ func (s *Server) checkPassword(ctx context.Context, user, password, remoteAddr s
 
 	// A program with an outdated password repeats it. That is not a new guess, and must not delay
 	// other programs at the same address that have the right password.
-	record, _ := s.broker.User(user)
 	attempt := sha256.Sum256([]byte(record.Hash + "\x00" + password))
 	if attempt == g.lastWrong {
 		if g.repeats.Wait() > 0 {
@@ -96,13 +101,16 @@ func (s *Server) checkPassword(ctx context.Context, user, password, remoteAddr s
 	if !admitted {
 		return broker.Identity{}, errThrottled
 	}
-	if identity, remembered := s.broker.LoginRemembered(user, password, remoteAddr); remembered {
+	if !remembered { // An earlier login at this gate may have cached the password since.
+		identity, remembered = s.broker.LoginRemembered(user, password, remoteAddr)
+	}
+	if remembered {
 		return identity, nil
 	}
 	// Spend the token before hashing. The delay already shows an attacker that the guess was wrong,
 	// so they need not wait for the result.
 	g.failures.Spend()
-	identity, err := s.hashPassword(ctx, wait, user, password, remoteAddr)
+	identity, err = s.hashPassword(ctx, wait, user, password, remoteAddr)
 	if errors.Is(err, broker.ErrAccess) {
 		g.hasFailed.Store(true)
 		g.lastWrong = attempt

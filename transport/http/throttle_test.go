@@ -143,3 +143,55 @@ func TestLoginBehindASlowHash(t *testing.T) {
 		})
 	}
 }
+
+// contendedBroker is a node whose state can be read only once a second, as if large listings and
+// changes held its lock in between.
+type contendedBroker struct{ *passwordBroker }
+
+func (contendedBroker) awaitState() {
+	<-time.After(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
+}
+
+func (b contendedBroker) User(name string) (fsm.UserView, bool) {
+	b.awaitState()
+	return b.passwordBroker.User(name)
+}
+
+func (b contendedBroker) LoginRemembered(user, password, remoteAddr string) (broker.Identity, bool) {
+	b.awaitState()
+	return b.passwordBroker.LoginRemembered(user, password, remoteAddr)
+}
+
+// loginAtOnce sends n concurrent requests with ann's password, and counts their statuses.
+func loginAtOnce(s *Server, n int) map[int]int {
+	statuses := make(chan int)
+	for range n {
+		go func() {
+			status, _ := getStatus(s, "/api/cluster", "192.0.2.1:9", "ann", "right")
+			statuses <- status
+		}()
+	}
+	counts := map[int]int{}
+	for range n {
+		counts[<-statuses]++
+	}
+	return counts
+}
+
+func TestCachedLoginsWaitForTheStateTogether(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		s := New(Default(), contendedBroker{&passwordBroker{remembered: map[string]bool{"ann": true}}})
+		if counts := loginAtOnce(s, 200); counts[200] != 200 {
+			t.Errorf("got the status counts %v, want only status 200", counts)
+		}
+	})
+}
+
+func TestConcurrentFirstLoginsShareOneHash(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		b := &passwordBroker{remembered: map[string]bool{}, hashTime: time.Second}
+		if counts := loginAtOnce(New(Default(), b), 200); counts[200] != 200 || b.hashes != 1 {
+			t.Errorf("got the status counts %v and %d password hashes, want only status 200 and 1 hash", counts, b.hashes)
+		}
+	})
+}

@@ -94,8 +94,8 @@ func (a *Authenticator) Login(ctx context.Context, user, password, remoteAddr st
 	return Identity{User: user, Tags: record.Tags}, nil
 }
 
-// LoginCached is like Login, but accepts only a password that has been verified before. It never
-// waits and computes no slow hash.
+// LoginCached is like Login, but accepts only a password that has been verified before. It does not
+// wait for the replica to catch up, and computes no slow hash.
 func (a *Authenticator) LoginCached(user, password, remoteAddr string) (identity Identity, ok bool) {
 	record, known := a.users.User(user)
 	if !known || IsRemoteGuest(user, remoteAddr) || !a.verifier.isCached(&record, password) {

@@ -72,9 +72,10 @@ func newLoginThrottle() *loginThrottle {
 
 // checkPassword logs a user in with a password, subject to the throttle.
 func (s *Server) checkPassword(ctx context.Context, user, password, remoteAddr string) (broker.Identity, error) {
-	// These reads can wait for the state's lock. Inside the gate, each login would also wait for the
-	// reads of all logins before it. The response must not depend on remembered until the gate has
-	// admitted the login.
+	// A read can wait for the state's lock, and inside the gate it would delay every login behind
+	// this one. A login that is already waiting is therefore not affected if its user changes. Do
+	// not use the result before the gate admits the login, or the response would reveal a correct
+	// guess.
 	record, _ := s.broker.User(user)
 	identity, remembered := s.broker.LoginRemembered(user, password, remoteAddr)
 
@@ -101,7 +102,7 @@ func (s *Server) checkPassword(ctx context.Context, user, password, remoteAddr s
 	if !admitted {
 		return broker.Identity{}, errThrottled
 	}
-	if !remembered { // An earlier login at this gate may have cached the password since.
+	if !remembered { // Another login may have cached the password while this one waited.
 		identity, remembered = s.broker.LoginRemembered(user, password, remoteAddr)
 	}
 	if remembered {

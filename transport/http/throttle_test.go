@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"sync"
 	"testing"
@@ -144,8 +145,41 @@ func TestLoginBehindASlowHash(t *testing.T) {
 	}
 }
 
-// contendedBroker is a node whose state can be read only once a second, as if large listings and
-// changes held its lock in between.
+// TestCachedPasswordTimesOutLikeAGuess checks that the response does not reveal a correct password
+// if the gate has not admitted the login.
+func TestCachedPasswordTimesOutLikeAGuess(t *testing.T) {
+	const here = "192.0.2.1:9"
+	for name, c := range map[string]struct {
+		block func(g *loginGate, leave func())
+		want  int
+	}{
+		"the gate is occupied": {func(*loginGate, func()) {}, 503},
+		"too many logins have failed": {func(g *loginGate, leave func()) {
+			for range httpport.FailuresBurst + 2*int(loginWaitTimeout/httpport.FailureInterval) {
+				g.failures.Spend()
+			}
+			leave()
+		}, 429},
+	} {
+		t.Run(name, func(t *testing.T) {
+			faketime.Test(t, func(t *testing.T) {
+				s := New(Default(), &passwordBroker{remembered: map[string]bool{"ann": true}})
+				g, leave, err := s.throttle.enter(t.Context(), gateKey{httpport.SourceOf(here), sha256.Sum256([]byte("ann"))})
+				if err != nil {
+					t.Fatal(err)
+				}
+				c.block(g, leave)
+				start := time.Now()
+				if status, _ := getStatus(s, "/api/cluster", here, "ann", "right"); status != c.want || time.Since(start) != loginWaitTimeout {
+					t.Errorf("the login returned %d after %v, want %d after %v", status, time.Since(start), c.want, loginWaitTimeout)
+				}
+			})
+		})
+	}
+}
+
+// contendedBroker simulates contention for the state's lock. Every read blocks until the next whole
+// second.
 type contendedBroker struct{ *passwordBroker }
 
 func (contendedBroker) awaitState() {

@@ -102,7 +102,7 @@ func TestSignals(t *testing.T) {
 }
 
 // TestSignalAtStart checks that SIGTERM is forwarded even if it arrives just after the program has
-// started. Its timing depends on the scheduler, so the test tries many times.
+// started. The race depends on scheduling, so the test tries many times.
 func TestSignalAtStart(t *testing.T) {
 	skewed, clockFile := buildSkewed(t), filepath.Join(t.TempDir(), "clock")
 	for range 200 {

@@ -87,9 +87,9 @@ func (e *exposedNode) checkRequests(t *testing.T, clients int, login bool, metho
 	all.Wait()
 }
 
-// checkTwoReads reads a path from two clients at once. The node serves them in turn, and refuses
-// the second only after it has waited for AdmissionTimeout. That request must succeed when it is
-// repeated afterward.
+// checkTwoReads reads a path from two clients at once. The node serves them in turn. It may refuse
+// the second request, but only after that request has waited for AdmissionTimeout. A refused
+// request must succeed when it is repeated.
 func (e *exposedNode) checkTwoReads(t *testing.T, path string) {
 	var refused atomic.Bool
 	var all sync.WaitGroup

@@ -99,7 +99,7 @@ func (s *State) settleTags(ch *channel, req *settleRequest) {
 		s.settleTags(ch, req)
 	}
 `}},
-			// One minute on a busy machine has so few transactions that the bug may not occur.
+			// On a busy machine, one minute may have too few transactions to trigger the bug.
 			Trial: Trial{Workloads: []string{"move"}, Faults: []string{"kill"}, Length: 3 * time.Minute, Checkers: []string{"move"}},
 		},
 		{

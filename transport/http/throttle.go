@@ -72,10 +72,10 @@ func newLoginThrottle() *loginThrottle {
 
 // checkPassword logs a user in with a password, subject to the throttle.
 func (s *Server) checkPassword(ctx context.Context, user, password, remoteAddr string) (broker.Identity, error) {
-	// A read can wait for the state's lock, and inside the gate it would delay every login behind
-	// this one. A login that is already waiting is therefore not affected if its user changes. Do
-	// not use the result before the gate admits the login, or the response would reveal a correct
-	// guess.
+	// Read the state before entering the gate, because a read can wait for the state's lock and
+	// would delay every login behind this one. A login that is already waiting does not see later
+	// changes to its user. Do not use the result before the gate admits the login, or the response
+	// would reveal a correct guess.
 	record, _ := s.broker.User(user)
 	identity, remembered := s.broker.LoginRemembered(user, password, remoteAddr)
 

@@ -12,6 +12,7 @@
 //     that forms a quorum with the leader commit early (earlycommit.go).
 //   - It delivers heartbeats only to raft's main goroutine (heartbeat.go).
 //   - It keeps a leader from blaming its followers for a pause of its own process (lease.go).
+//   - It lets a leader that stepped down after a long pause campaign immediately (reelect.go).
 //   - It resumes replication to a follower as soon as that follower answers a heartbeat
 //     (backoff.go).
 //   - It keeps a broken connection or a premature pre-vote from delaying an election (redial.go,
@@ -26,8 +27,9 @@
 // The package does not depend on queues or membership. Package cluster supplies the Hooks, and
 // restarts raft when a snapshot conflicts with the log. Start reading at Transport.
 //
-// A Transport runs two goroutines that forward requests to raft, and one that watches the lease.
-// Close waits for them. No two of its locks are ever held together.
+// A Transport runs two goroutines that forward requests to raft, one that watches the lease, and
+// one for each pre-vote request of seekReelection. Close waits for them. No two of its locks are
+// ever held together.
 //
 // Transport does not embed the transport that it wraps. Raft detects optional features by type
 // assertion, so embedding an interface would hide them. For example, pre-vote is turned off if

@@ -20,8 +20,8 @@ const leaseTicks = 10
 //  3. It steps down, although no follower has missed it. Nobody leads until a follower times out.
 //
 // A Lease counts the ticks of a time.Ticker instead, which drops the ticks that a paused process
-// misses. Raft's LeaderLeaseTimeout must be longer than Timeout, and ends a pause that is long
-// enough for the followers to elect another leader.
+// misses. Raft's LeaderLeaseTimeout must be at least Timeout. After a pause longer than
+// LeaderLeaseTimeout, raft still steps down, and seekReelection then starts the next election.
 //
 // Safety does not depend on either lease, because each commit and each read index needs responses
 // from a quorum. Stepping down only frees the votes of the leader and of a minority that follows
@@ -34,6 +34,10 @@ type Lease struct {
 	Servers func() []raft.Server
 	// Expired is called when raft has been told to step down.
 	Expired func(term uint64)
+	// Candidacy returns the local raft's pre-vote request for the term after the given one. It
+	// returns nil unless raft is a follower in the given term and has no leader. If Candidacy is
+	// nil, a leader that steps down after a pause waits for raft's timeouts.
+	Candidacy func(term uint64) *raft.RequestPreVoteRequest
 }
 
 // silence counts the ticks since each server last responded.
@@ -95,7 +99,8 @@ func (t *Transport) watchLeases() {
 	}
 }
 
-// watchLease returns when raft no longer leads term, or has been told to step down.
+// watchLease returns when raft no longer leads term, or has been told to step down. If raft stopped
+// leading just after a pause, watchLease first calls seekReelection.
 func (t *Transport) watchLease(term uint64) {
 	lease := t.hooks.Lease
 	t.silence.restart()
@@ -104,6 +109,7 @@ func (t *Transport) watchLease(term uint64) {
 	// stepDown is nil while the leader has a quorum. Raft may be busy until the quorum is back.
 	var stepDown chan<- raft.RPC
 	request := stepDownRequest(term)
+	lastTick, resumed := time.Now(), time.Time{}
 	for {
 		select {
 		case <-ticker.C:
@@ -113,7 +119,16 @@ func (t *Transport) watchLease(term uint64) {
 		case <-t.closing:
 			return
 		}
-		if _, leads := t.hooks.Leads(term); !leads {
+		_, leads := t.hooks.Leads(term)
+		now := time.Now()
+		if now.Sub(lastTick) > lease.Timeout/2 {
+			resumed = now // Ticks were missed, so the process was paused.
+		}
+		lastTick = now
+		if !leads {
+			if lease.Candidacy != nil && now.Sub(resumed) < lease.Timeout {
+				t.seekReelection(term)
+			}
 			return
 		}
 		stepDown = t.requests

@@ -66,6 +66,13 @@ func startLeaseCluster(t *testing.T, withLease bool) leaseCluster {
 				Timeout: testLease, Self: n.id,
 				Servers: func() []raft.Server { return threeServers().Servers },
 				Expired: func(uint64) { p.expiries.Add(1) },
+				Candidacy: func(term uint64) *raft.RequestPreVoteRequest {
+					r := p.raft.Load()
+					if leader, _ := r.LeaderWithID(); leader != "" || r.CurrentTerm() != term {
+						return nil
+					}
+					return &raft.RequestPreVoteRequest{RPCHeader: header(string(n.id)), Term: term + 1, LastLogTerm: term, LastLogIndex: r.LastIndex()}
+				},
 			}
 		}
 		n.trans = NewTransport(p, hooks)
@@ -154,6 +161,17 @@ func TestLeaseIsRenewedWhileRaftIsBusy(t *testing.T) {
 	})
 }
 
+// serversNamed returns one server for each letter.
+func serversNamed(voters, nonvoters string) (servers []raft.Server) {
+	for _, id := range voters {
+		servers = append(servers, raft.Server{ID: raft.ServerID(id), Suffrage: raft.Voter})
+	}
+	for _, id := range nonvoters {
+		servers = append(servers, raft.Server{ID: raft.ServerID(id), Suffrage: raft.Nonvoter})
+	}
+	return servers
+}
+
 func TestLeaseQuorum(t *testing.T) {
 	for name, c := range map[string]struct {
 		voters, nonvoters, heard string // one letter for each server; the leader is x
@@ -168,13 +186,7 @@ func TestLeaseQuorum(t *testing.T) {
 		"the leader has no vote":   {voters: "abc", nonvoters: "x", heard: "a"},
 		"a quorum without its own": {voters: "abc", nonvoters: "x", heard: "ab", want: true},
 	} {
-		var servers []raft.Server
-		for _, id := range c.voters {
-			servers = append(servers, raft.Server{ID: raft.ServerID(id), Suffrage: raft.Voter})
-		}
-		for _, id := range c.nonvoters {
-			servers = append(servers, raft.Server{ID: raft.ServerID(id), Suffrage: raft.Nonvoter})
-		}
+		servers := serversNamed(c.voters, c.nonvoters)
 		var s silence
 		s.restart()
 		for tick := range leaseTicks {

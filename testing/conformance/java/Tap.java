@@ -22,12 +22,11 @@ import java.util.Set;
  * Runs JUnit classes and prints TAP, with one line for each test: `ok Class.method`. The tests' own
  * output goes to standard error. A class that times out fails with the stack of its thread, and is
  * abandoned. Tests that measure time with margins of 50 to 100 ms get a second attempt, because a
- * thread on a busy machine may be delayed for longer than that. An election also takes longer, so
- * no leader fails during that attempt.
+ * thread on a busy machine may be delayed for longer than that.
  */
 public class Tap extends RunListener {
     private static final long CLASS_MILLIS = 240_000;
-    private static final Set<String> TIMED = Set.of("DeadLetterExchange", "PerMessageTTL", "PerQueueTTL", "PerQueueVsPerMessageTTL", "Policies", "QueueLease");
+    private static final Set<String> TIMED = Set.of("DeadLetterExchange", "PerMessageTTL", "PerQueueTTL", "PerQueueVsPerMessageTTL", "QueueLease");
 
     private final PrintStream out;
     private final Map<Description, String> failed = new HashMap<>();
@@ -89,11 +88,7 @@ public class Tap extends RunListener {
             core.run(tests);
             secondTry = true;
             for (Description test : again) {
-                try (InputStream kept = keepLeader()) {
-                    core.run(Request.method(tests, test.getMethodName()));
-                } catch (IOException | InterruptedException e) {
-                    testFailure(new Failure(Description.createSuiteDescription(tests), e));
-                }
+                core.run(Request.method(tests, test.getMethodName()));
             }
         });
         thread.setDaemon(true);

@@ -29,5 +29,8 @@ func (g *Group) lease(started *atomic.Pointer[raft.Raft]) *guard.Lease {
 			req.LastLogTerm, req.LastLogIndex = g.lastEntry(r)
 			return req
 		},
+		Reelecting: func(term uint64) {
+			g.log.Info("lost leadership after this process was paused; started an election", "term", term)
+		},
 	}
 }

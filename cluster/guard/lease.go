@@ -35,9 +35,12 @@ type Lease struct {
 	// Expired is called when raft has been told to step down.
 	Expired func(term uint64)
 	// Candidacy returns the local raft's pre-vote request for the term after the given one. It
-	// returns nil unless raft is a follower in the given term and has no leader. If Candidacy is
-	// nil, a leader that steps down after a pause waits for raft's timeouts.
+	// returns nil unless raft is a follower in the given term and has no leader. The field is
+	// optional. Without it, a leader that steps down after a pause waits for raft's timeouts.
 	Candidacy func(term uint64) *raft.RequestPreVoteRequest
+	// Reelecting is called when this node, which led the given term, has started an election. It
+	// must be set if Candidacy is.
+	Reelecting func(term uint64)
 }
 
 // silence counts the ticks since each server last responded.

@@ -73,6 +73,7 @@ func startLeaseCluster(t *testing.T, withLease bool) leaseCluster {
 					}
 					return &raft.RequestPreVoteRequest{RPCHeader: header(string(n.id)), Term: term + 1, LastLogTerm: term, LastLogIndex: r.LastIndex()}
 				},
+				Reelecting: func(uint64) {},
 			}
 		}
 		n.trans = NewTransport(p, hooks)

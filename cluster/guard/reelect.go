@@ -33,8 +33,11 @@ func (t *Transport) seekReelection(term uint64) {
 	// Raft reports a new term only after it has written that term to disk. It ignores a request of
 	// term 0, but its response shows that such a write has finished.
 	barrier := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: protocolVersion}}
-	if t.inject(ctx, barrier) == nil && lease.Candidacy(term) != nil {
-		_ = t.InjectTimeoutNow(ctx) // After an error, raft's timeouts start the election.
+	if t.inject(ctx, barrier) != nil || lease.Candidacy(term) == nil {
+		return
+	}
+	if t.InjectTimeoutNow(ctx) == nil { // After an error, raft's timeouts start the election.
+		lease.Reelecting(term)
 	}
 }
 

@@ -94,6 +94,7 @@ func TestReelectionNeedsPreVotes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			faketime.Test(t, func(t *testing.T) {
 				var superseded atomic.Bool
+				var reportedTerm atomic.Uint64
 				superseded.Store(c.leaderKnown)
 				tr := NewTransport(electorate{newRecorder(), c.grants, c.unreachable}, Hooks{Lease: &Lease{
 					Timeout: testLease, Self: "x",
@@ -104,6 +105,7 @@ func TestReelectionNeedsPreVotes(t *testing.T) {
 						}
 						return new(raft.RequestPreVoteRequest)
 					},
+					Reelecting: reportedTerm.Store,
 				}})
 				defer tr.Close()
 				go tr.seekReelection(3)
@@ -113,6 +115,10 @@ func TestReelectionNeedsPreVotes(t *testing.T) {
 				}
 				if got := startsElection(tr); got != c.want {
 					t.Errorf("started an election = %v, want %v", got, c.want)
+				}
+				synctest.Wait()
+				if reported := reportedTerm.Load() == 3; reported != c.want {
+					t.Errorf("reported an election = %v, want %v", reported, c.want)
 				}
 			})
 		})
@@ -150,6 +156,7 @@ func TestReelectionFollowsOnlyAPause(t *testing.T) {
 				lease := &Lease{Timeout: testLease, Self: "x", Servers: func() []raft.Server { return serversNamed("x", "") }}
 				if !c.noCandidacy {
 					lease.Candidacy = func(uint64) *raft.RequestPreVoteRequest { return new(raft.RequestPreVoteRequest) }
+					lease.Reelecting = func(uint64) {}
 				}
 				resumes := time.Now().Add(c.pause)
 				tr := NewTransport(newRecorder(), Hooks{Lease: lease, Leads: func(uint64) (uint64, bool) {

@@ -27,11 +27,17 @@ import java.util.Set;
 public class Tap extends RunListener {
     private static final long CLASS_MILLIS = 240_000;
     private static final Set<String> TIMED = Set.of("DeadLetterExchange", "PerMessageTTL", "PerQueueTTL", "PerQueueVsPerMessageTTL", "QueueLease");
+    /**
+     * These tests expect a message or queue to expire on time, or must act before it expires. They
+     * fail if the cluster pauses for more than 100 ms, and an injected leader failure takes longer.
+     */
+    private static final Set<String> NEEDS_LEADER = Set.of("DeadLetterExchange.deadLetterQueueTTLPromptExpiry", "Policies.expiresArgs", "Policies.tTLArgs");
 
     private final PrintStream out;
     private final Map<Description, String> failed = new HashMap<>();
     private final List<Description> again = new ArrayList<>();
     private boolean secondTry;
+    private volatile InputStream keptLeader; // set while a test in NEEDS_LEADER runs
     private volatile int count;
 
     Tap(PrintStream out) {
@@ -41,6 +47,13 @@ public class Tap extends RunListener {
     @Override
     public void testStarted(Description test) {
         System.err.println("started " + name(test));
+        if (NEEDS_LEADER.contains(name(test))) {
+            try {
+                keptLeader = keepLeader();
+            } catch (IOException | InterruptedException e) {
+                testFailure(new Failure(test, e));
+            }
+        }
     }
 
     @Override
@@ -59,7 +72,8 @@ public class Tap extends RunListener {
     }
 
     @Override
-    public void testFinished(Description test) {
+    public void testFinished(Description test) throws IOException {
+        releaseLeader();
         if (!secondTry && failed.get(test) != null && TIMED.contains(test.getTestClass().getSimpleName())) {
             failed.remove(test);
             again.add(test);
@@ -81,7 +95,15 @@ public class Tap extends RunListener {
         out.println("ok " + name(test) + " # SKIP ignored by its authors");
     }
 
-    private void run(Class<?> tests) throws InterruptedException {
+    private void releaseLeader() throws IOException {
+        InputStream kept = keptLeader;
+        keptLeader = null;
+        if (kept != null) {
+            kept.close();
+        }
+    }
+
+    private void run(Class<?> tests) throws IOException, InterruptedException {
         JUnitCore core = new JUnitCore();
         core.addListener(this);
         Thread thread = new Thread(() -> {
@@ -96,6 +118,7 @@ public class Tap extends RunListener {
         thread.join(CLASS_MILLIS);
         if (thread.isAlive()) {
             core.removeListener(this);
+            releaseLeader();
             count++;
             out.println("not ok " + tests.getSimpleName() + " (does not end)");
             for (StackTraceElement e : thread.getStackTrace()) {

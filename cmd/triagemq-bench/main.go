@@ -102,6 +102,7 @@ type options struct {
 }
 
 func main() {
+	harness.RunIfDelayer()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	if err := run(ctx, os.Args[1:]); err != nil && !errors.Is(err, flag.ErrHelp) {

@@ -20,6 +20,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	harness.RunIfDelayer()
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
 		harness.RemoveBinary()
 		os.Exit(code)

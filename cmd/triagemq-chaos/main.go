@@ -15,9 +15,11 @@ import (
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
 	"github.com/triagemq/triagemq/testing/chaos/nemesis"
 	"github.com/triagemq/triagemq/testing/chaos/workload"
+	"github.com/triagemq/triagemq/testing/harness"
 )
 
 func main() {
+	harness.RunIfDelayer()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	code := cli.Main(commands(), cli.Invocation{
 		Context: ctx, Args: os.Args[1:], Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Getenv: os.Getenv,

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"errors"
 	"fmt"
 	"time"
 )
@@ -19,20 +20,20 @@ func queueRule(queue uint8) Rule {
 }
 
 // Delay delays all packets to host k, including those of clients, until Undelay is called. Hosts
-// are numbered from 0. It has the same requirements as Filter.
+// are numbered from 0. It has the same requirements as Filter. The program must also call
+// RunIfDelayer at startup.
 func (w *Network) Delay(k int, latency Latency) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.delays[k] != nil {
 		return fmt.Errorf("packets to host %d are delayed already", k)
 	}
-	d, err := openPacketDelayer(w.namespace(k), hostQueue, latency)
+	d, err := startDelayer(w.namespace(k), hostQueue, latency)
 	if err != nil {
 		return err
 	}
 	if err := w.Filter(k, queueRule(hostQueue)); err != nil {
-		d.close()
-		return err
+		return errors.Join(err, d.close())
 	}
 	w.delays[k] = d
 	return nil
@@ -48,6 +49,5 @@ func (w *Network) Undelay(k int) error {
 	}
 	delete(w.delays, k)
 	err := w.Unfilter(k, queueRule(hostQueue))
-	d.close()
-	return err
+	return errors.Join(err, d.close())
 }

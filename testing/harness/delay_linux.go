@@ -23,7 +23,6 @@ type packetDelayer struct {
 	number  uint8    // of the queue
 	queue   *os.File // a netlink socket
 	held    chan packet
-	wg      sync.WaitGroup
 }
 
 type packet struct {
@@ -48,27 +47,27 @@ const (
 	packetHeader, verdictHeader = 1, 2
 )
 
-func openPacketDelayer(namespace string, number uint8, latency Latency) (*packetDelayer, error) {
+// bindQueue returns a netlink socket that is bound to a netfilter queue of a network namespace.
+func bindQueue(namespace string, number uint8) (*os.File, error) {
 	socket, err := socketIn(namespace)
 	if err != nil {
 		return nil, err
 	}
-	queue := os.NewFile(uintptr(socket), "nfnetlink_queue")
-	d := &packetDelayer{latency: latency, number: number, queue: queue, held: make(chan packet, queueMax)}
+	d := &packetDelayer{number: number, queue: os.NewFile(uintptr(socket), "nfnetlink_queue")}
 	if err := d.bind(); err != nil {
 		d.queue.Close()
 		return nil, fmt.Errorf("opening the netfilter queue: %w", err)
 	}
-	d.wg.Go(d.receive)
-	d.wg.Go(d.release)
-	return d, nil
+	return d.queue, nil
 }
 
-// close closes the queue. The kernel drops the packets that are still delayed, and TCP retransmits
-// them.
-func (d *packetDelayer) close() {
-	d.queue.Close()
-	d.wg.Wait()
+// run delays packets until the queue cannot be read, and returns that error.
+func (d *packetDelayer) run() error {
+	d.held = make(chan packet, queueMax)
+	var releasing sync.WaitGroup
+	releasing.Go(d.release)
+	defer releasing.Wait()
+	return d.receive()
 }
 
 // socketIn opens a netfilter socket in a network namespace. The socket stays in that namespace, and
@@ -149,15 +148,18 @@ func attribute(kind uint16, value []byte) []byte {
 	return append(a, make([]byte, -len(a)&3)...)
 }
 
-// receive reads packet IDs and assigns their due times, until the queue is closed.
-func (d *packetDelayer) receive() {
+// receive reads packet IDs and assigns their due times, until a read fails.
+func (d *packetDelayer) receive() error {
 	defer close(d.held)
 	buffer := make([]byte, 64<<10)
 	var last time.Time
 	for {
 		n, err := d.queue.Read(buffer)
+		if errors.Is(err, unix.ENOBUFS) {
+			continue // The socket was full, so some packets have passed without a delay.
+		}
 		if err != nil {
-			return
+			return err
 		}
 		for m := range messages(buffer[:n]) {
 			id := packetID(m)
@@ -179,7 +181,7 @@ func (d *packetDelayer) release() {
 	const accept = 1
 	for p := range d.held {
 		time.Sleep(time.Until(p.due))
-		// This fails once the queue is closed, and the packet is gone by then.
+		// If the packet is gone, the kernel replies with an error, which receive ignores.
 		_ = d.send(msgVerdict, 0, attribute(verdictHeader, append(wire.BigEndian.AppendUint32(nil, accept), p.id...)))
 	}
 }

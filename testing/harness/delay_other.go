@@ -4,10 +4,13 @@ package harness
 
 import "errors"
 
-type packetDelayer struct{}
+type delayer struct{}
 
-func openPacketDelayer(string, uint8, Latency) (*packetDelayer, error) {
+func startDelayer(string, uint8, Latency) (*delayer, error) {
 	return nil, errors.New("only Linux delays packets")
 }
 
-func (d *packetDelayer) close() {}
+func (d *delayer) close() error { return nil }
+
+// RunIfDelayer does nothing, because only Linux delays packets.
+func RunIfDelayer() {}

@@ -23,10 +23,10 @@ type Network struct {
 
 	// mu guards the fields below, and serializes changes to the hosts' tables.
 	mu     sync.Mutex
-	muted  map[Way]int            // number of active Mute calls for each link
-	delays map[int]*packetDelayer // by host
+	muted  map[Way]int      // number of active Mute calls for each link
+	delays map[int]*delayer // by host
 	// linkDelays has one element per host while the link between the sites is delayed.
-	linkDelays []*packetDelayer
+	linkDelays []*delayer
 }
 
 // NewNetwork is like OpenNetwork, but removes the network when the test ends. It skips the test
@@ -64,7 +64,7 @@ func OpenNetwork(hosts int) (*Network, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &Network{name: fmt.Sprintf("%s%d", networkPrefix, os.Getpid()), muted: map[Way]int{}, delays: map[int]*packetDelayer{}}
+	w := &Network{name: fmt.Sprintf("%s%d", networkPrefix, os.Getpid()), muted: map[Way]int{}, delays: map[int]*delayer{}}
 	if err := w.build(subnet, hosts); err != nil {
 		_ = w.Close() // Remove the parts that were created.
 		return nil, err
@@ -101,7 +101,7 @@ func (w *Network) Close() error {
 		errs = append(errs, w.Undelay(k))
 	}
 	for _, d := range w.linkDelays {
-		d.close()
+		errs = append(errs, d.close())
 	}
 	for k := range w.Hosts {
 		errs = append(errs, ip("link del "+w.veth(k)), ip("netns del "+w.namespace(k)))

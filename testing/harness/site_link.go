@@ -37,8 +37,8 @@ func (l Link) Heal() error { return l.network.Unmute(l.ways...) }
 const linkQueue = 2
 
 // UseReno makes new TCP connections on all hosts use loss-based congestion control, whatever the
-// machine's default is. On a busy machine, Link.Delay adds several times its latency as jitter.
-// BBR allows only two of its shortest round trips in flight, so a connection would then starve.
+// machine's default is. A busy machine adds jitter to Link.Delay. BBR allows only two of its
+// shortest round trips in flight, so a connection could then starve.
 func (w *Network) UseReno() error {
 	for k := range w.Hosts {
 		out, err := w.Inside(k, "sh", "-c", "echo reno >/proc/sys/net/ipv4/tcp_congestion_control").CombinedOutput()
@@ -50,7 +50,7 @@ func (w *Network) UseReno() error {
 }
 
 // Delay delays the packets between the sites until Undelay is called. The latency applies to each
-// direction, so a round trip takes twice as long. It has the same requirements as Filter.
+// direction, so a round trip takes twice as long. It has the same requirements as Network.Delay.
 func (l Link) Delay(latency Latency) error {
 	w := l.network
 	w.mu.Lock()
@@ -59,7 +59,7 @@ func (l Link) Delay(latency Latency) error {
 		return errors.New("the link is delayed already")
 	}
 	for k := range w.Hosts {
-		d, err := openPacketDelayer(w.namespace(k), linkQueue, latency)
+		d, err := startDelayer(w.namespace(k), linkQueue, latency)
 		if err != nil {
 			return err
 		}
@@ -78,8 +78,7 @@ func (l Link) Undelay() error {
 	defer w.mu.Unlock()
 	var errs []error
 	for k, d := range w.linkDelays {
-		errs = append(errs, w.firewall(k, "-t mangle -D", l.delayRule(k)))
-		d.close()
+		errs = append(errs, w.firewall(k, "-t mangle -D", l.delayRule(k)), d.close())
 	}
 	w.linkDelays = nil
 	return errors.Join(errs...)

@@ -258,6 +258,10 @@ func (o *runFlags) openCluster(ctx context.Context, cfg *chaos.Config) (*nemesis
 	return nemesis.OpenArena(ctx, nemesis.ArenaConfig{
 		Binary: o.binary, Earlier: o.earlier, Dir: cfg.Dir, Nodes: o.nodes, Network: o.network, Disks: disk.Kind(o.disks), Clocks: o.clocks, Memory: o.memory,
 		MemoryLimitBytes: o.memoryLimit << 20, Standbys: o.standbys, SiteDelay: o.siteDelay,
+		// This process serves the strict disks. If the CPUs are busy and the nodes have the same
+		// priority, the disks become so slow that installing a snapshot can take longer than the
+		// 30 s that the checker allows for a recovery.
+		LowPriority: disk.Kind(o.disks) == disk.Strict,
 	})
 }
 

@@ -45,6 +45,9 @@ type ArenaConfig struct {
 	// MemoryLimitBytes limits the memory of each node, and implies Memory. 0 means no limit.
 	MemoryLimitBytes int64
 
+	// LowPriority runs the nodes at a lower CPU priority than this process.
+	LowPriority bool
+
 	// Skewed is the path of the command testing/skew/skewed, which Clocks needs. If it is empty,
 	// the command is built, which needs Go and the source of this module.
 	Skewed string
@@ -83,6 +86,11 @@ func (a *Arena) open(ctx context.Context, cfg ArenaConfig) error {
 			if err := part.equip(cfg, &c); err != nil {
 				return err
 			}
+		}
+	}
+	if cfg.LowPriority {
+		for k := range c.Hosts {
+			c.Hosts[k].Run = slices.Concat(harness.LowPriority(), c.Hosts[k].Run)
 		}
 	}
 	if cfg.SiteDelay > 0 {

@@ -81,12 +81,7 @@ func (b binding) exists(ch *confirmChannel) (bool, error) {
 	if !answer.Wait() {
 		return false, errClientClosed
 	}
-	select {
-	case <-ch.returned: // A return arrives before the confirm.
-		return false, nil
-	default:
-		return true, nil
-	}
+	return !ch.takeReturn(), nil // A return arrives before the confirm.
 }
 
 // redeclare deletes and declares the exchange and the queue of a binding. The queue drops all
@@ -108,6 +103,17 @@ func (b binding) redeclare(ch *amqp.Channel) error {
 type confirmChannel struct {
 	*amqp.Channel
 	returned chan amqp.Return
+}
+
+// takeReturn reports whether a returned message was waiting. The client library closes returned
+// when the connection ends, which is not a return.
+func (ch *confirmChannel) takeReturn() bool {
+	select {
+	case _, received := <-ch.returned:
+		return received
+	default:
+		return false
+	}
 }
 
 func openConfirmChannel(conn *connection) (*confirmChannel, error) {

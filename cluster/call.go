@@ -32,7 +32,7 @@ const (
 	maxCallBytes     = 1 << 20 // for a request or a response
 	callTimeout      = 30 * time.Second
 	callIdleTimeout  = 2 * time.Minute
-	maxIdleCallConns = 2 // per server
+	maxIdleCallConns = 4 // per server; several background polls and a status request can coincide
 )
 
 // callPool keeps idle call connections for reuse.

@@ -81,6 +81,12 @@ func TestEncryptedConnectionsAreReused(t *testing.T) {
 			t.Fatal("an idle TLS connection is treated as closed")
 		}
 	}
+	if err := first.SetDeadline(time.Unix(1, 0)); err != nil {
+		t.Fatal(err)
+	}
+	if !first.Quiet() {
+		t.Fatal("an idle connection is treated as closed once the deadline of its last call has passed")
+	}
 	if err := c.nodes[1].group.port.Close(); err != nil {
 		t.Fatal(err)
 	}

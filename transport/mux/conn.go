@@ -85,11 +85,11 @@ func quiet(c net.Conn) bool {
 		return false
 	}
 	open := false
-	err = raw.Read(func(fd uintptr) bool {
+	// raw.Read would fail once the deadline of the connection's last use has passed.
+	err = raw.Control(func(fd uintptr) {
 		var b [1]byte
 		_, _, err := unix.Recvfrom(int(fd), b[:], unix.MSG_PEEK|unix.MSG_DONTWAIT)
 		open = err == unix.EAGAIN
-		return true // do not wait for data
 	})
 	return err == nil && open
 }

@@ -103,6 +103,9 @@ func (a *availabilityChecker) Observe(e *history.Event) {
 		a.throughput.addConfirm()
 	case e.F == "publish" && a.draining:
 		a.extendOutages(at) // A publisher was still waiting until now.
+	case e.F == "phase" && e.Value.Phase == history.PhaseWarmUp:
+		// No client publishes before the warm-up, so those seconds would lower the baseline.
+		a.healthySince = a.throughput.completed()
 	case e.F == "phase" && e.Value.Phase == history.PhaseDrain:
 		a.awaitingConfirm, a.draining = append(a.awaitingConfirm, a.recovering...), true
 		a.abandonRecovery(at)

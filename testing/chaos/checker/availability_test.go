@@ -143,6 +143,21 @@ func TestAvailability(t *testing.T) {
 	}
 }
 
+// TestBaselineStartsAtWarmUp checks that a slow preparation of the workloads does not lower the
+// baseline, which would turn off the checks of outages and recoveries for the whole run.
+func TestBaselineStartsAtWarmUp(t *testing.T) {
+	s := parseScript(t, "queue a", "", 0)
+	s.do(t, "wait 10s")
+	s.do(t, "phase warm-up")
+	s.publishFor(3*time.Second, 100)
+	s.do(t, "strike 1 node=n1 spares")
+	s.do(t, "wait 2100ms")
+	s.publishFor(5*time.Second, 100)
+	if r := s.check()["availability"]; r.Verdict != Invalid || !strings.Contains(r.Summary, "baseline 100 ") {
+		t.Errorf("availability = %s (%s), want an outage and a baseline of 100", r.Verdict, r.Summary)
+	}
+}
+
 // TestOutageWithHealthyMajority checks that an outage above two seconds is an anomaly unless
 // something else explains it.
 func TestOutageWithHealthyMajority(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"time"
 )
 
 const (
@@ -17,6 +18,8 @@ const (
 	delayerQueueFD = 3
 	// delayerReady is the byte that a delayer prints before it reads the queue.
 	delayerReady = 0
+	// delayerStartMax limits the wait for that byte.
+	delayerStartMax = time.Minute
 )
 
 // delayer is a child process that runs a packetDelayer. It is a separate process because the parent
@@ -45,8 +48,11 @@ func startDelayer(namespace string, number uint8, latency Latency) (*delayer, er
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("starting the packet delayer: %w", err)
 	}
+	// A program that ignores the flag might keep running without printing anything.
+	timeout := time.AfterFunc(delayerStartMax, func() { _ = cmd.Process.Kill() })
 	var first [1]byte
 	_, err = stdout.Read(first[:])
+	timeout.Stop()
 	d := &delayer{cmd: cmd, exited: make(chan struct{})}
 	go func() {
 		defer close(d.exited)

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// producerWindow limits the unacknowledged records of a producer.
+	// producerWindow limits the unacknowledged records of a producer at FullRate.
 	producerWindow = 256
 	// producerConnLifetime is the average time after which a producer's connection loses a
 	// response.
@@ -42,8 +42,8 @@ func (w *topicWorkload) produce(ctx context.Context, producer int, compose recor
 	if err != nil {
 		return // The checkers report a history without confirms.
 	}
-	idle := make(chan *history.Process, producerWindow) // those without an open operation
-	for range producerWindow {
+	idle := make(chan *history.Process, w.narrow(producerWindow)) // those without an open operation
+	for range cap(idle) {
 		idle <- w.Recorder.Process(w.Name, "")
 	}
 	pace, random := w.newPacer(), w.random(producer)
@@ -60,7 +60,7 @@ func (w *topicWorkload) produce(ctx context.Context, producer int, compose recor
 	defer cancel()
 	_ = client.Flush(grace) // Close fails the remaining records.
 	client.Close()
-	for range producerWindow {
+	for range cap(idle) {
 		<-idle
 	}
 }
@@ -93,9 +93,16 @@ func (w *topicWorkload) send(client *kgo.Client, record *kgo.Record, v history.V
 
 // lossyConn discards the first response after a deadline and closes itself. The producer must then
 // retry batches that the broker has appended, even in a run without faults.
+//
+// The first response to a Produce request always arrives, and starts the lifetime again. Otherwise,
+// a producer would make no progress while the broker takes longer than a lifetime to respond.
 type lossyConn struct {
 	net.Conn
 	deadline time.Time
+	// produces is set once a Produce request has been sent, and answered once a response to one has
+	// begun to arrive.
+	produces atomic.Bool
+	answered bool
 	// joinsGroup is set if the connection carries JoinGroup requests, for which franz-go opens one
 	// of its own. It loses nothing, because each loss would start another rebalance.
 	joinsGroup atomic.Bool
@@ -106,19 +113,31 @@ func dialLossy(ctx context.Context, network, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &lossyConn{Conn: conn, deadline: time.Now().Add(producerConnLifetime/2 + rand.N(producerConnLifetime))}, nil
+	return &lossyConn{Conn: conn, deadline: endOfLifetime()}, nil
+}
+
+func endOfLifetime() time.Time {
+	return time.Now().Add(producerConnLifetime/2 + rand.N(producerConnLifetime))
 }
 
 func (c *lossyConn) Write(request []byte) (int, error) {
 	const keyAt = 4 // A request begins with its size and its key.
-	if len(request) >= keyAt+2 && kmsg.Key(binary.BigEndian.Uint16(request[keyAt:])) == kmsg.JoinGroup {
-		c.joinsGroup.Store(true)
+	if len(request) >= keyAt+2 {
+		switch kmsg.Key(binary.BigEndian.Uint16(request[keyAt:])) {
+		case kmsg.JoinGroup:
+			c.joinsGroup.Store(true)
+		case kmsg.Produce:
+			c.produces.Store(true)
+		}
 	}
 	return c.Conn.Write(request)
 }
 
 func (c *lossyConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
+	if c.produces.Load() && !c.answered {
+		c.answered, c.deadline = true, endOfLifetime()
+	}
 	if err != nil || c.joinsGroup.Load() || time.Now().Before(c.deadline) {
 		return n, err
 	}

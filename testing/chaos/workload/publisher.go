@@ -12,8 +12,8 @@ import (
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
 
-// window is the maximum number of unconfirmed publishes per publisher. Each of them needs its own
-// history.Process, which records one operation at a time.
+// window is the maximum number of unconfirmed publishes per publisher at FullRate. Each of them
+// needs its own history.Process, which records one operation at a time.
 const window = 100
 
 // windowBytes limits the padding of a publisher's unconfirmed messages. A saturated cluster gives
@@ -23,7 +23,7 @@ const windowBytes = 2 << 20
 
 // window returns the maximum number of unconfirmed publishes per publisher of this workload.
 func (w *messageWorkload) window() int {
-	return int(min(max(windowBytes/max(w.padBytes, 1), 1), window))
+	return min(int(max(windowBytes/max(w.padBytes, 1), 1)), w.narrow(window))
 }
 
 // publisher publishes through one node, and reconnects when needed. It runs in one goroutine.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"sync"
+	"os"
 	"time"
 
 	"github.com/triagemq/triagemq/transport/mux"
@@ -29,18 +29,10 @@ const (
 	callFailed   byte = 1
 	callNoLeader byte = 2
 
-	maxCallBytes     = 1 << 20 // for a request or a response
-	callTimeout      = 30 * time.Second
-	callIdleTimeout  = 2 * time.Minute
-	maxIdleCallConns = 4 // per server; several background polls and a status request can coincide
+	maxCallBytes    = 1 << 20 // for a request or a response
+	callTimeout     = 30 * time.Second
+	callIdleTimeout = 2 * time.Minute
 )
-
-// callPool keeps idle call connections for reuse.
-type callPool struct {
-	mu     sync.Mutex // guards the fields below
-	idle   map[string][]*mux.Conn
-	closed bool
-}
 
 // Call sends a request to another member's Machine.Answer and returns the response. Both are
 // limited to 1 MiB.
@@ -71,6 +63,10 @@ func (g *Group) call(ctx context.Context, server string, kind byte, request []by
 	response, reusable, err := roundTrip(ctx, c, kind, request)
 	if !reusable {
 		c.Close()
+		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+			// The peer's host may have restarted, which also breaks the idle connections.
+			g.calls.discard(server)
+		}
 		return nil, errors.Join(ctx.Err(), err)
 	}
 	g.calls.put(server, c)
@@ -234,43 +230,4 @@ func (g *Group) serveReadIndex(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	return binary.BigEndian.AppendUint64(nil, index), nil
-}
-
-// get returns an idle connection that the peer has not closed, or nil if there is none.
-func (p *callPool) get(server string) (*mux.Conn, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.closed {
-		return nil, ErrClosed
-	}
-	for idle := p.idle[server]; len(idle) > 0; idle = p.idle[server] {
-		c := idle[len(idle)-1]
-		p.idle[server] = idle[:len(idle)-1]
-		if c.Quiet() {
-			return c, nil
-		}
-		c.Close()
-	}
-	return nil, nil
-}
-
-func (p *callPool) put(server string, c *mux.Conn) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.closed || len(p.idle[server]) >= maxIdleCallConns {
-		c.Close()
-		return
-	}
-	p.idle[server] = append(p.idle[server], c)
-}
-
-func (p *callPool) close() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.closed = true
-	for _, idle := range p.idle {
-		for _, c := range idle {
-			c.Close()
-		}
-	}
 }

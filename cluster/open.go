@@ -125,7 +125,7 @@ func newGroup(cfg Config, m replicated.Machine) *Group {
 	g.disk = handover.NewDisk(probe, g.spawn)
 	g.handover = handover.New(g.handoverNode(), g.disk, g.log)
 	g.datagrams.byServer = map[string]*sendQueue{}
-	g.calls.idle = map[string][]*mux.Conn{}
+	g.calls.idle = map[string][]idleCallConn{}
 	g.suspicions, g.nonce = make(chan string, 64), 1+rand.Uint64N(math.MaxUint64)
 	g.failover.nonces, g.failover.backoff = map[string]uint64{}, failover.Backoff{}
 	g.fsm = &machineFSM{machine: m, aheadCache: &g.aheadCache, fatal: g.fatal, ctx: g.ctx, usage: storage.NewUsage(cfg.SnapshotBytes, cfg.TrailingBytes, cfg.TrailingTime)}

@@ -69,7 +69,7 @@ type Outcome struct {
 const (
 	prepareTimeout = 30 * time.Second
 	levelTimeout   = time.Minute
-	warmUp         = 3 * time.Second
+	warmUp         = 3 * time.Second // the least from which the checker takes a baseline
 	drainTimeout   = 2 * time.Minute
 	digestsTimeout = time.Minute
 	progressEvery  = 10 * time.Second

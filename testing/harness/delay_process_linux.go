@@ -48,7 +48,7 @@ func startDelayer(namespace string, number uint8, latency Latency) (*delayer, er
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("starting the packet delayer: %w", err)
 	}
-	// A program that ignores the flag might keep running without printing anything.
+	// If the program does not call RunIfDelayer, the child might run forever and print nothing.
 	timeout := time.AfterFunc(delayerStartMax, func() { _ = cmd.Process.Kill() })
 	var first [1]byte
 	_, err = stdout.Read(first[:])

@@ -104,7 +104,7 @@ func (a *availabilityChecker) Observe(e *history.Event) {
 	case e.F == "publish" && a.draining:
 		a.extendOutages(at) // A publisher was still waiting until now.
 	case e.F == "phase" && e.Value.Phase == history.PhaseWarmUp:
-		// No client publishes before the warm-up, so those seconds would lower the baseline.
+		// The baseline excludes the time before the warm-up, when no client publishes.
 		a.healthySince = a.throughput.completed()
 	case e.F == "phase" && e.Value.Phase == history.PhaseDrain:
 		a.awaitingConfirm, a.draining = append(a.awaitingConfirm, a.recovering...), true

@@ -94,15 +94,16 @@ func (w *topicWorkload) send(client *kgo.Client, record *kgo.Record, v history.V
 // lossyConn discards the first response after a deadline and closes itself. The producer must then
 // retry batches that the broker has appended, even in a run without faults.
 //
-// The first response to a Produce request always arrives, and starts the lifetime again. Otherwise,
-// a producer would make no progress while the broker takes longer than a lifetime to respond.
+// The connection never discards its first Produce response, and sets a new deadline when that
+// response arrives. Otherwise, a slow broker's responses would all arrive after the deadline, and
+// the producer would make no progress.
 type lossyConn struct {
 	net.Conn
 	deadline time.Time
-	// produces is set once a Produce request has been sent, and answered once a response to one has
-	// begun to arrive.
-	produces atomic.Bool
-	answered bool
+	// sentProduce is set once a Produce request has been sent.
+	sentProduce atomic.Bool
+	// gotResponse is set once the first Produce response has begun to arrive.
+	gotResponse bool
 	// joinsGroup is set if the connection carries JoinGroup requests, for which franz-go opens one
 	// of its own. It loses nothing, because each loss would start another rebalance.
 	joinsGroup atomic.Bool
@@ -127,7 +128,7 @@ func (c *lossyConn) Write(request []byte) (int, error) {
 		case kmsg.JoinGroup:
 			c.joinsGroup.Store(true)
 		case kmsg.Produce:
-			c.produces.Store(true)
+			c.sentProduce.Store(true)
 		}
 	}
 	return c.Conn.Write(request)
@@ -135,8 +136,8 @@ func (c *lossyConn) Write(request []byte) (int, error) {
 
 func (c *lossyConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	if c.produces.Load() && !c.answered {
-		c.answered, c.deadline = true, endOfLifetime()
+	if c.sentProduce.Load() && !c.gotResponse {
+		c.gotResponse, c.deadline = true, endOfLifetime()
 	}
 	if err != nil || c.joinsGroup.Load() || time.Now().Before(c.deadline) {
 		return n, err

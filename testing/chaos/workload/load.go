@@ -20,10 +20,10 @@ func (e *Env) stretch(pause time.Duration) time.Duration {
 	return pause * time.Duration(e.slowdown())
 }
 
-// narrow divides a limit on a publisher's unconfirmed publishes by the slowdown, so that the limit
-// stands for the same few seconds of publishes at every rate. A low rate is meant for a small
-// machine. If that machine is overloaded, the last publish of a full-sized window can wait for over
-// a minute behind the earlier ones, and count as a hang.
+// narrow divides a publisher's window by the slowdown, so that a full window holds only a few
+// seconds of publishes at the default rates. A low rate is meant for a small machine. If that
+// machine is overloaded, the last publish of a full-sized window can wait for over a minute behind
+// the earlier ones, and count as a hang.
 func (e *Env) narrow(window int) int { return window / e.slowdown() }
 
 // pacedNodes returns the nodes, with a stretched pause between attempts to reach a standby. About

@@ -105,8 +105,8 @@ type confirmChannel struct {
 	returned chan amqp.Return
 }
 
-// takeReturn reports whether a returned message was waiting. The client library closes returned
-// when the connection ends, which is not a return.
+// takeReturn reports whether a returned message was waiting. The client library closes ch.returned
+// when the connection ends. That does not count as a returned message.
 func (ch *confirmChannel) takeReturn() bool {
 	select {
 	case _, received := <-ch.returned:
